@@ -168,6 +168,7 @@ linters:
             - "**/internal/backup/**"
             - "**/shared/backup/{catalog,queue,schedule}/**"
             - "**/internal/etcd/**"
+            - "**/shared/identity/*.go"
             - "**/shared/k0sconfig/**"
             - "**/shared/k0sversion/**"
             - "!$test"

@@ -143,6 +143,7 @@ nav:
 - Contributing:
   - architecture.md
   - Design records:
+    - design/identity.md
     - design/etcd-statefulsets.md
     - design/backup-verification.md
     - design/node-proxy.md

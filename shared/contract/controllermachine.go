@@ -27,11 +27,6 @@ const (
 	// other hooks, once the controller has left etcd. A member that is terminated without leaving still counts toward
 	// quorum.
 	LeaveHookAnnotation = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/k0smotron-leave"
-	// OriginAnnotation on a K0sControlPlane, its Machines and its recovery Secret is "<namespace>/<name>/<UID>" of the
-	// Cluster for which the object was created. Another UID indicates a restore or a move, and another namespace a copy.
-	OriginAnnotation = "k0smotron.io/origin"
-	// RecoveryFinalizer keeps the recovery Secret of a Cluster until the CAs in it are no longer needed.
-	RecoveryFinalizer = "k0smotron.io/recovery"
 )
 
 // RecoverySecretType distinguishes the recovery Secret from an unrelated Secret with the same name.

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 // joinInfoVersion is the schema version of the join Secret. Within a version, keys are only added. Readers ignore
@@ -143,7 +144,7 @@ func defaultJoinInfo(ctx context.Context, c client.Reader, cluster *clusterv1.Cl
 	if err := c.Get(ctx, key, secret); err != nil {
 		return JoinInfo{}, waitIfNotFound(err, WaitingForControlPlane, "secret "+key.Name)
 	}
-	ca := secret.Data[corev1.TLSCertKey]
+	ca := pki.TrustBundle(secret)
 	if len(ca) == 0 {
 		return JoinInfo{}, conditions.Failure(InvalidJoinInfo,
 			fmt.Errorf("secret %s: key %s is empty", key.Name, corev1.TLSCertKey))

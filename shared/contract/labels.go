@@ -16,19 +16,6 @@ const (
 	JoinInfoLabel = "k0smotron.io/join-info"
 	// RoleLabel on a child object of a control plane names its component, such as "etcd" or "controller".
 	RoleLabel = "k0smotron.io/role"
-	// IdentityAnnotation on an initialized hosted control plane records the cluster's identity as JSON. Unlike the status,
-	// it survives moves and restores.
-	IdentityAnnotation = "k0smotron.io/identity"
-	// ClusterUIDAnnotation on an initialized K0sControlPlane identifies its Cluster and, after a slash, the UID of the
-	// workload cluster's kube-system namespace. On the owner ConfigMap in a remote host, it is the UID of the Cluster.
-	ClusterUIDAnnotation = "k0smotron.io/cluster-uid"
-	// KeysAnnotation on a K0sControlPlane lists the fingerprints of the CA and ServiceAccount keys, as space-separated
-	// "<purpose>=<fingerprint>" pairs.
-	KeysAnnotation = "k0smotron.io/keys"
-	// EndpointAnnotation on an initialized K0sControlPlane records the host and port that its machines use.
-	EndpointAnnotation = "k0smotron.io/endpoint"
-	// DatabaseAnnotation on a K0sControlPlane is a fingerprint of the location of its external datastore.
-	DatabaseAnnotation = "k0smotron.io/database"
 	// AdoptDatabaseAnnotation is set by the user to let a hosted control plane take over a kine database that contains
 	// data. Its value is a token for one database and its current owner, so it cannot affect another database.
 	AdoptDatabaseAnnotation = "k0smotron.io/adopt-database"
@@ -59,7 +46,7 @@ const (
 	AbandonHostAnnotation = "k0smotron.io/abandon-host"
 	// MovedAwayAnnotation on an etcd PVC is the UID of the control plane that uploaded its data for a move.
 	MovedAwayAnnotation = "k0smotron.io/moved-away"
-	// DataFinalizer protects the PVCs, key pairs and identity of a hosted cluster from accidental deletion.
+	// DataFinalizer protects the PVCs, key pairs and identity of a cluster from accidental deletion.
 	DataFinalizer = "k0smotron.io/data"
 	// BlockMoveAnnotation prevents clusterctl from moving the object's Cluster.
 	BlockMoveAnnotation = "clusterctl.cluster.x-k8s.io/block-move"

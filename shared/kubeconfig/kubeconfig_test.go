@@ -269,3 +269,21 @@ func TestRenewalTime(t *testing.T) {
 	_, err = kubeconfig.RenewalTime(kubeconfig.Content{Client: content.Client})
 	require.ErrorContains(t, err, "reading CA")
 }
+
+func TestRenew_IssuesOnceUntilRenewAt(t *testing.T) {
+	t.Parallel()
+	ca := clusterCA(t)
+	renew := func(now time.Time, current []byte) kubeconfig.Result {
+		result, err := kubeconfig.Renew(issuerAt(now), kubeconfig.RenewalInput{Now: now, CA: ca, Admin: demo(), Current: current})
+		require.NoError(t, err)
+		return result
+	}
+	first := renew(today, nil)
+	assert.Equal(t, pki.RenewalMissing, first.Renewal.Reason)
+	first.Renewal = pki.Renewal{}
+	assert.Equal(t, first, renew(first.RenewAt.Add(-time.Second), first.Kubeconfig))
+	second := renew(first.RenewAt, first.Kubeconfig)
+	assert.Equal(t, "Expiring", second.Renewal.Reason)
+	assert.NotEqual(t, first.Client, second.Client)
+	assert.Equal(t, "Unreadable", renew(today, []byte("x")).Renewal.Reason)
+}

@@ -25,6 +25,35 @@ type RenewalInput struct {
 	Current []byte
 }
 
+// Result is the result of [Renew].
+type Result struct {
+	// Kubeconfig is the desired content of the Secret.
+	Kubeconfig []byte
+	// Client is its client certificate and key.
+	Client pki.Pair
+	// Renewal is the reason why Kubeconfig was issued. It is zero if the current kubeconfig was kept.
+	Renewal pki.Renewal
+	// RenewAt is the time of the next renewal.
+	RenewAt time.Time
+}
+
+// Renew returns the current kubeconfig, or a new one if [RenewalOf] requires it.
+func Renew(issuer pki.Issuer, input RenewalInput) (_ Result, err error) {
+	result := Result{Kubeconfig: input.Current, Renewal: RenewalOf(input)}
+	if result.Renewal.Due() {
+		if result.Kubeconfig, err = Build(issuer, input.CA, input.Admin); err != nil {
+			return Result{}, err
+		}
+	}
+	content, err := Parse(result.Kubeconfig)
+	if err != nil {
+		return Result{}, err
+	}
+	result.Client = content.Client
+	result.RenewAt, err = RenewalTime(content)
+	return result, err
+}
+
 // RenewalOf decides whether a new kubeconfig must be issued. The current one is kept if it has the desired server,
 // trusts the cluster CA, and has a certificate with more than half of its validity left.
 func RenewalOf(input RenewalInput) pki.Renewal {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package pki issues, stores, verifies and renews the certificates of a k0s control plane.
+// Package pki issues, reads, verifies and renews the certificates of a k0s control plane.
 //
 // # Pairs and purposes
 //

@@ -96,7 +96,8 @@ func keyMismatch(in parsedInput) (string, bool) {
 
 func issuerMismatch(in parsedInput) (string, bool) {
 	err := in.certificate.CheckSignatureFrom(in.CA.Certificate)
-	return fmt.Sprintf("the certificate was not issued by %s", in.CA.Certificate.Subject), err != nil
+	renamed := !slices.Equal(in.certificate.RawIssuer, in.CA.Certificate.RawSubject)
+	return fmt.Sprintf("the certificate was not issued by %s", in.CA.Certificate.Subject), err != nil || renamed
 }
 
 func subjectMismatch(in parsedInput) (string, bool) {

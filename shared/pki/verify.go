@@ -3,11 +3,13 @@
 package pki
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/rsa"
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -58,7 +60,7 @@ func Verify(purpose Purpose, pair Pair, now time.Time) error {
 // validations returns the checks that apply to a purpose.
 func validations(purpose Purpose) []func(parsedPair) *InvalidError {
 	if purpose.IsCA() {
-		return []func(parsedPair) *InvalidError{checkKeySize, checkKeysMatch, checkCanSign, checkValidity}
+		return []func(parsedPair) *InvalidError{checkKeySize, checkKeysMatch, checkCanSign, checkUsages, checkValidity}
 	}
 	return []func(parsedPair) *InvalidError{checkKeySize, checkKeysMatch}
 }
@@ -76,6 +78,36 @@ func VerifyName(purpose Purpose, certificate, clusterCA *x509.Certificate) error
 		Problem: fmt.Sprintf("the CA is named %q, so k0s would never renew the certificates that it signs", actual),
 		Fix:     fmt.Sprintf("supply a CA whose common name is %q or matches the cluster CA", purpose.CommonName()),
 	}
+}
+
+// VerifyIssuerName applies [VerifyName] to one of a cluster's pairs. [Verify] reports missing and unreadable CAs.
+func VerifyIssuerName(purpose Purpose, pairs map[Purpose]Pair) error {
+	certificate, clusterCA := pairs[purpose].certificate(), pairs[KubernetesCA].certificate()
+	if certificate == nil || clusterCA == nil {
+		return nil
+	}
+	return VerifyName(purpose, certificate, clusterCA)
+}
+
+// VerifyRenewal checks that a renewed CA has kept its subject, by which existing certificates name their issuer. It
+// accepts pairs without a certificate. The error is an [*InvalidError].
+func VerifyRenewal(previous, renewed Pair) error {
+	before, after := previous.certificate(), renewed.certificate()
+	if before == nil || after == nil || bytes.Equal(before.RawSubject, after.RawSubject) {
+		return nil
+	}
+	return &InvalidError{
+		Key: CertKey,
+		Problem: fmt.Sprintf("the subject changed from %q to %q, which would invalidate every certificate of this CA",
+			before.Subject, after.Subject),
+		Fix: "issue the CA again with exactly its original subject",
+	}
+}
+
+// certificate returns nil if the pair has no readable certificate.
+func (p Pair) certificate() *x509.Certificate {
+	certificate, _ := ParseCertificate(p.Cert)
+	return certificate
 }
 
 func parsePair(purpose Purpose, pair Pair, now time.Time) (parsedPair, *InvalidError) {
@@ -113,7 +145,7 @@ func readCertificate(parsed parsedPair, pair Pair) (parsedPair, *InvalidError) {
 		return parsedPair{}, &InvalidError{
 			Key:     CertKey,
 			Problem: fmt.Sprintf("the certificate cannot be read: %v", err),
-			Fix:     "supply exactly one PEM certificate: the CA without its chain",
+			Fix:     "supply the PEM certificate of the CA",
 		}
 	}
 	parsed.certificate, parsed.public = certificate, certificate.PublicKey
@@ -161,6 +193,21 @@ func checkCanSign(s parsedPair) *InvalidError {
 		Key:     CertKey,
 		Problem: fmt.Sprintf("the certificate %q may not sign certificates", s.certificate.Subject.CommonName),
 		Fix:     "supply a CA certificate: basic constraint CA:TRUE and key usage keyCertSign",
+	}
+}
+
+// checkUsages rejects extended key usages that are too narrow, because they also restrict the certificates of a CA.
+func checkUsages(s parsedPair) *InvalidError {
+	usages := s.certificate.ExtKeyUsage
+	servers := s.purpose == FrontProxyCA || slices.Contains(usages, x509.ExtKeyUsageServerAuth)
+	if len(usages)+len(s.certificate.UnknownExtKeyUsage) == 0 || slices.Contains(usages, x509.ExtKeyUsageAny) ||
+		servers && slices.Contains(usages, x509.ExtKeyUsageClientAuth) {
+		return nil
+	}
+	return &InvalidError{
+		Key:     CertKey,
+		Problem: fmt.Sprintf("the extended key usages of %q exclude TLS servers or clients", s.certificate.Subject.CommonName),
+		Fix:     "supply a CA without extended key usages, or with both serverAuth and clientAuth",
 	}
 }
 

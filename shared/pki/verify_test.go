@@ -126,7 +126,7 @@ func TestVerify_RejectsInvalidCertificates(t *testing.T) {
 		return f.pair(t)
 	}
 	cases := map[string]rejection{
-		"NoCert":    {pki.Pair{Key: good.Key}, pki.CertKey, "found no PEM block", "exactly one PEM certificate"},
+		"NoCert":    {pki.Pair{Key: good.Key}, pki.CertKey, "found no PEM block", "the PEM certificate"},
 		"CertIsKey": {pki.Pair{Cert: good.Key, Key: good.Key}, pki.CertKey, `not "CERTIFICATE"`, "certificate"},
 		"CertBroken": {
 			pki.Pair{Cert: block("CERTIFICATE", []byte{1}), Key: good.Key},
@@ -138,7 +138,7 @@ func TestVerify_RejectsInvalidCertificates(t *testing.T) {
 			pki.Pair{Cert: join(good.Cert, other.Cert), Key: good.Key},
 			pki.CertKey,
 			"more than one PEM block",
-			"exactly one",
+			"PEM certificate",
 		},
 		"OtherKey": {
 			pki.Pair{Cert: other.Cert, Key: good.Key},

@@ -136,8 +136,8 @@ func (r *Reconciler) observeInputs(ctx context.Context, reader, workloadReader c
 			s.WorkerConfigMaps = state.Observe(listWorkerConfigMaps(ctx, workloadReader))
 		}
 	} else {
-		store := pki.Store{Reader: reader, Live: reader, Writer: r.Applier, Issuer: pki.Issuer{Clock: r.Clock}}
-		s.Certificates = state.Observe(store.Existing(ctx, s.ClusterKey(), requiredCertificates(s.ClusterConfig.Value)...))
+		purposes := requiredCertificates(s.ClusterConfig.Value)
+		s.Certificates = state.Observe(pki.Load(ctx, reader, s.ClusterKey(), r.Clock.Now(), purposes...))
 		if !s.IsFirstController() {
 			s.Peers = state.Observe(listPeers(ctx, reader, s.Owner.Value))
 		}

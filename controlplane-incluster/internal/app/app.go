@@ -163,7 +163,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err := backups.SetupWithManager(mgr, o.Manager.Concurrency(controller.BackupKind)); err != nil {
 		return err
 	}
-	if err := reconciler.Finalizers().SetupWithManager(mgr); err != nil {
+	if err := reconciler.SetupFinalizers(mgr); err != nil {
 		return err
 	}
 	return reconciler.SetupWithManager(mgr, probes, o.Manager.Concurrency(controller.Kind))

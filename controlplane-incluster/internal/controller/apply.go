@@ -11,7 +11,6 @@ import (
 	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -19,7 +18,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
@@ -28,6 +26,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -263,15 +262,15 @@ func (e *executor) changeMember(ctx context.Context, change plan.MemberChange) e
 	return nil
 }
 
-func (e *executor) initialize(ctx context.Context, identity desired.Identity) error {
+func (e *executor) initialize(ctx context.Context, recorded identity.Record) error {
 	if len(e.plan.Failed) > 0 {
 		return nil
 	}
 	version := e.controlPlane.ResourceVersion
 	err := e.writer.Edit(ctx, e.controlPlane, func() {
-		metav1.SetMetaDataAnnotation(&e.controlPlane.ObjectMeta, contract.IdentityAnnotation, identity.String())
+		identity.Format().Set(e.controlPlane, recorded)
 		if endpoint := &e.controlPlane.Spec.ControlPlaneEndpoint; !endpoint.IsValid() {
-			endpoint.Host, endpoint.Port = identity.Endpoint.Host, identity.Endpoint.Port
+			endpoint.Host, endpoint.Port = recorded.Endpoint.Host, recorded.Endpoint.Port
 		}
 		// The cluster has data again, so etcd must no longer start on an empty volume.
 		delete(e.controlPlane.Annotations, contract.ReinitializeAnnotation)

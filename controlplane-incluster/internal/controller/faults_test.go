@@ -28,7 +28,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
@@ -285,7 +285,7 @@ func maskHashes(value any) any {
 		for key, field := range v {
 			v[key] = maskHashes(field)
 			switch key {
-			case contract.IdentityAnnotation, clusterconfig.Record.Key:
+			case identity.Annotation, clusterconfig.Record.Key:
 				v[key] = "<random>"
 			}
 		}

@@ -24,7 +24,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway/lookup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 const tlsRouteCRD = `
@@ -156,7 +156,7 @@ func TestIngress_DeletesCopiedRoutes(t *testing.T) {
 	original := newFixture(t, withIngress).available()
 	f := newFixture(t, original.sameHosts, func(c *controlplanev1.K0smotronControlPlane) {
 		c.Annotations = map[string]string{
-			contract.IdentityAnnotation: original.controlPlane.Annotations[contract.IdentityAnnotation],
+			identity.Annotation: original.controlPlane.Annotations[identity.Annotation],
 		}
 	})
 	service := get(original, f.names().Service(), &corev1.Service{})

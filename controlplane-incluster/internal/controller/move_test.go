@@ -19,6 +19,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -50,7 +51,7 @@ func (f *fixture) moveToTarget() *fixture {
 	target := newFixture(f.t, inBucket, func(c *controlplanev1.K0smotronControlPlane) {
 		c.Annotations = map[string]string{}
 		for _, name := range []string{
-			contract.IdentityAnnotation, contract.MoveAnnotation, stored.MovedData.Key,
+			identity.Annotation, contract.MoveAnnotation, stored.MovedData.Key,
 		} {
 			c.Annotations[name] = f.controlPlane.Annotations[name]
 		}
@@ -58,8 +59,8 @@ func (f *fixture) moveToTarget() *fixture {
 		hash := func(namespace string) string {
 			return contract.ClusterHash(client.ObjectKey{Namespace: namespace, Name: f.cluster.Name})
 		}
-		c.Annotations[contract.IdentityAnnotation] = strings.Replace(
-			c.Annotations[contract.IdentityAnnotation], hash(f.namespace), hash(c.Namespace), 1)
+		c.Annotations[identity.Annotation] = strings.Replace(
+			c.Annotations[identity.Annotation], hash(f.namespace), hash(c.Namespace), 1)
 		c.Spec.ControlPlaneEndpoint = f.controlPlane.Spec.ControlPlaneEndpoint
 	})
 	for _, purpose := range pki.Purposes() {

@@ -104,7 +104,7 @@ func (r *Reconciler) readIdentity(ctx context.Context, s *state.State) (err erro
 	if s.IdentitySecret, err = findChild[corev1.Secret](ctx, s, s.Names().Identity(), reader, r.Live); err != nil {
 		return err
 	}
-	s.Identity, err = desired.RecordedIdentity(contract.ClusterHash(s.ClusterKey()), s.ControlPlane, s.IdentitySecret)
+	s.Identity, err = desired.RecordedIdentity(s.ClusterMeta(), s.ControlPlane, s.IdentitySecret)
 	return err
 }
 

@@ -7,11 +7,13 @@ import (
 	"context"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 )
 
@@ -25,11 +27,15 @@ func (r *Reconciler) readCopy(ctx context.Context, s *state.State) error {
 	if names.Cluster == "" {
 		return nil
 	}
-	identity, err := find[corev1.Secret](ctx, named(s, names.Identity()), r.Client)
+	identitySecret, err := find[corev1.Secret](ctx, named(s, names.Identity()), r.Client)
 	if err != nil {
 		return err
 	}
-	s.CopyOf = desired.CopyOf(named(s, names.Cluster), s.ControlPlane, identity)
+	cluster := &metav1.ObjectMeta{Namespace: names.Namespace, Name: names.Cluster}
+	annotated, stored := identity.Annotated(s.ControlPlane), identity.Stored(identitySecret)
+	if !annotated.Describes(cluster) && !stored.Describes(cluster) {
+		s.CopyOf = identity.CopyOf(cluster, annotated, stored)
+	}
 	if s.CopyOf == "" && s.ControlPlane.Initialized() {
 		return nil
 	}
@@ -48,9 +54,9 @@ func (r *Reconciler) readCopy(ctx context.Context, s *state.State) error {
 // from Git, and whose children were restored after readCopy or without the identity Secret.
 func detectCopiedChildren(s *state.State) {
 	copied := func(pod corev1.PodSpec) bool { return s.IsNew() && desired.BoundToOtherNamespace(s.Names(), pod) }
-	if !s.IsNew() && s.Identity.Cluster != contract.ClusterHash(s.ClusterKey()) ||
+	if !s.IsNew() && !s.Identity.Describes(s.ClusterMeta()) ||
 		s.K0s.Revision != nil && copied(s.K0s.Revision.Template.Spec) ||
 		s.AnyMember(func(m *state.Member) bool { return m.StatefulSet != nil && copied(m.StatefulSet.Spec.Template.Spec) }) {
-		s.CopyOf = cmp.Or(s.CopyOf, desired.UnknownOriginal)
+		s.CopyOf = cmp.Or(s.CopyOf, identity.UnknownOriginal)
 	}
 }

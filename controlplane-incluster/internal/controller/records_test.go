@@ -16,6 +16,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -50,6 +51,12 @@ func TestReconcile_LeavesNewerRecordsAlone(t *testing.T) {
 		assertBlocked(key)
 		env.Change(t, secret, func() { delete(secret.Data, key) })
 	}
+	secret := get(f, f.names().Identity(), &corev1.Secret{})
+	env.Change(t, secret, func() { secret.Data[identity.SecretKey] = []byte(newer) })
+	assertBlocked(identity.SecretKey)
+	env.Change(t, secret, func() { secret.Data[identity.SecretKey], secret.Data["foreign"] = []byte("{"), []byte("kept") })
 	f.reconcile()
+	assert.Equal(t, identity.Annotated(f.controlPlane), identity.Stored(get(f, secret.Name, secret)), "must be repaired")
+	assert.Contains(t, get(f, secret.Name, &corev1.Secret{}).Data, "foreign")
 	assert.Zero(t, *f.deployment().Spec.Replicas)
 }

@@ -143,6 +143,11 @@ func (e *executor) executeOnHost(ctx context.Context, action plan.Action) error 
 	switch typed := action.(type) {
 	case plan.CreateHostOwner:
 		err = createHostOwner(ctx, onHost.writer, typed.Owner)
+	case plan.AdoptHostOwner:
+		adopted := typed.Live.DeepCopy()
+		adopted.Data = typed.Owner.Data
+		err = onHost.writer.PatchData(ctx, typed.Live, adopted)
+		onHost.changed = adopted.ResourceVersion != typed.Live.ResourceVersion
 	case plan.SetClusterOwner:
 		err = onHost.writer.Disown(ctx, e.state.Host.Owner, e.writable(typed.Object))
 	default:
@@ -184,7 +189,7 @@ func (r *Reconciler) cleanUpHost(ctx context.Context, access *corev1.Secret) err
 	}
 	defer host.Close()
 	owner, err := find[corev1.ConfigMap](ctx, client.ObjectKeyFromObject(access), host.Live)
-	if owner == nil || owner.Annotations[state.HostClusterAnnotation] != recorded.ClusterUID {
+	if owner == nil || owner.Data[state.KeyHostCluster] != recorded.ClusterUID {
 		return err
 	}
 	writer := r.Applier.WithClient(host.Live).WithObserver(r.Events.Observer(access, "its Cluster was deleted"))

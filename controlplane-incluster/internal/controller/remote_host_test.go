@@ -196,7 +196,7 @@ func (f remoteFixture) setAnnotation(key, value string) {
 func (f remoteFixture) assignToOtherCluster() string {
 	f.t.Helper()
 	owner := &corev1.ConfigMap{ObjectMeta: f.meta(f.names().Host())}
-	f.host.Change(f.t, owner, func() { owner.Annotations[state.HostClusterAnnotation] = "other" })
+	f.host.Change(f.t, owner, func() { owner.Data[state.KeyHostCluster] = "other" })
 	return f.waitForReason(controlplanev1.HostMismatchReason)
 }
 

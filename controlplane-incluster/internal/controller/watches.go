@@ -94,7 +94,7 @@ func (r *Reconciler) forChild(ctx context.Context, object client.Object) []recon
 	switch owner := metav1.GetControllerOfNoCopy(object); {
 	case owner != nil && owner.Kind == kindName:
 		return requestFor(object.GetNamespace(), owner.Name)
-	case owner != nil && !hasPairName(object):
+	case owner != nil && !hasPairName(object.GetName(), object.GetLabels()):
 		return nil
 	}
 	return r.forClusterLabel(ctx, object)

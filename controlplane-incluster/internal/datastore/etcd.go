@@ -74,7 +74,7 @@ func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
 func (e managedEtcd) Connection() Connection {
 	connection := Connection{
 		Usable: !backup.WaitingForRecord(e.State),
-		Prefix: e.Identity.KeyPrefix(e.Names()),
+		Prefix: e.Identity.KeyPrefix(e.Names().Cluster),
 		// The relay is never removed, so that scaling down and hibernating do not cause a k0s rollout.
 		Relayed: ptr.Deref(e.ControlPlane.Spec.Storage.Etcd.Replicas, e.SpecReplicas()) > 1 || e.K0s.Revision.Relayed(),
 	}

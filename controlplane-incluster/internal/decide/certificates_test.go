@@ -17,8 +17,10 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
+	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
+	"github.com/k0smotron/k0smotron/shared/testenv/issuers"
 )
 
 func newPair(t *testing.T, purpose pki.Purpose, now time.Time) pki.Pair {
@@ -140,4 +142,46 @@ func TestCertificates_HonorConfiguredValidity(t *testing.T) {
 		assert.Equal(t, rollout, s.Advance().Writes)
 		assert.Equal(t, []string{"delete Secret tiger-k0s-*"}, s.Settle())
 	}
+}
+
+func TestCertificates_UsesAndRenewsIntermediateCAs(t *testing.T) {
+	t.Parallel()
+	s := states.New(t, "")
+	company, cas := issuers.Intermediate(t, s.Now), map[pki.Purpose]issuers.Certificate{}
+	issue := func(purpose pki.Purpose, name string) {
+		cas[purpose] = company.Issue(t, name, cas[purpose].Key, s.Now)
+		s.PairSecrets[purpose] = desired.PairSecret(s.Names(), purpose, pki.Pair{})
+		s.PairSecrets[purpose].Type, s.PairSecrets[purpose].Data = corev1.SecretTypeTLS, cas[purpose].SecretData(t)
+	}
+	var admins []issuers.Peer
+	for range 2 {
+		for _, purpose := range pki.Purposes() {
+			issue(purpose, purpose.CommonName())
+		}
+		s.Start().Decide().Expect(states.True(certificates), states.True(available))
+		for name, content := range s.K0s.Revision.Files { // Snapshots also contain these files.
+			assert.NotContains(t, string(content), string(company.PEM), name)
+		}
+		assert.Equal(t, cas[pki.FrontProxyCA].PEM, s.K0s.Revision.Pair(pki.FrontProxyCA).Cert)
+
+		admin, err := kubeconfig.Parse(s.Kubeconfig)
+		require.NoError(t, err)
+		assert.Equal(t, cas[pki.KubernetesCA].PEM, admin.CA)
+		admins = append(admins, issuers.Peer{Cert: admin.Client.Cert, Key: admin.Client.Key, Trusts: admin.CA})
+		api := cas[pki.KubernetesCA].Issue(t, "api", nil, s.Now).Peer(t, s.K0s.Revision.Files["client-ca.crt"])
+		for _, peer := range admins {
+			require.NoError(t, issuers.Handshake(t, s.Now, peer, api))
+		}
+		data, client := s.Etcd.ServerSecret.Data, s.K0s.Revision.EtcdClient()
+		etcd := issuers.Peer{Cert: data["server.crt"], Key: data["server.key"], Trusts: data["ca.crt"]}
+		trusts := s.K0s.Revision.Pair(pki.EtcdCA).Cert
+		require.NoError(t, issuers.Handshake(t, s.Now, issuers.Peer{Cert: client.Cert, Key: client.Key, Trusts: trusts}, etcd))
+		for _, server := range []issuers.Peer{api, etcd} {
+			sibling := company.Issue(t, "sibling", nil, s.Now).Peer(t, server.Trusts)
+			require.ErrorContains(t, issuers.Handshake(t, s.Now, sibling, server), "unknown authority")
+		}
+		s.Wait(time.Hour)
+	}
+	issue(pki.KubernetesCA, "renamed")
+	assert.Empty(t, s.Advance().Expect(states.False(certificates, "tiger-ca", "original subject")).Writes)
 }

@@ -6,10 +6,9 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 // planInitialization records the identity of the cluster once the API server has responded through the endpoint.
@@ -17,7 +16,7 @@ func planInitialization(s *state.State, p *plan.Plan, store datastore.Datastore)
 	const condition = controlplanev1.InitializedCondition
 	if s.Initialized() {
 		// Replacing the control plane with its original manifest removes both values.
-		if s.Annotation(contract.IdentityAnnotation) == "" || !s.ControlPlane.Spec.ControlPlaneEndpoint.IsValid() {
+		if s.Annotation(identity.Annotation) == "" || !s.ControlPlane.Spec.ControlPlaneEndpoint.IsValid() {
 			p.Add(condition, plan.Initialize{Identity: s.Identity})
 		}
 		return
@@ -26,15 +25,13 @@ func planInitialization(s *state.State, p *plan.Plan, store datastore.Datastore)
 		p.Block(condition, controlplanev1.NotInitializedReason, blocker)
 		return
 	}
-	identity := desired.Identity{
-		Cluster: contract.ClusterHash(s.ClusterKey()), Namespace: s.ControlPlane.Namespace, Storage: s.Probe.Storage,
-		CAs: desired.Fingerprints(p.Pairs), Endpoint: p.Endpoint.Endpoint,
+	recorded := identity.For(s.ClusterMeta())
+	recorded.Storage, recorded.Keys, recorded.Endpoint = s.Probe.Storage, identity.Fingerprints(p.Pairs), p.Endpoint.Endpoint
+	if prefix := store.Connection().Prefix; prefix != recorded.KeyPrefix(s.Names().Cluster) {
+		recorded.Prefix = prefix
 	}
-	if prefix := store.Connection().Prefix; prefix != identity.KeyPrefix(s.Names()) {
-		identity.Prefix = prefix
-	}
-	p.AddWithEvent(condition, plan.Eventf(plan.Initialized, "The API server responded at %s", identity.Endpoint.URL()),
-		plan.Initialize{Identity: identity})
+	p.AddWithEvent(condition, plan.Eventf(plan.Initialized, "The API server responded at %s", recorded.Endpoint.URL()),
+		plan.Initialize{Identity: recorded})
 }
 
 // initializationBlocker explains why the identity cannot be recorded yet, or returns "".

@@ -32,22 +32,18 @@ func planKubeconfig(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 		p.Failed[condition] = err
 		return
 	}
-	endpoint, config := p.Endpoint.Endpoint.URL(), s.Kubeconfig
+	endpoint := p.Endpoint.Endpoint.URL()
 	admin := kubeconfig.Admin{Cluster: s.Cluster.Name, Server: kubeconfigServer(s, endpoint), ClientCA: &clientCA}
-	renewal := kubeconfig.RenewalOf(kubeconfig.RenewalInput{Now: s.Now, CA: ca, Admin: admin, Current: config})
-	if renewal.Due() {
-		config, err = kubeconfig.Build(issuer, ca, admin)
-	}
-	content, parseErr := kubeconfig.Parse(config)
+	result, err := kubeconfig.Renew(issuer, kubeconfig.RenewalInput{Now: s.Now, CA: ca, Admin: admin, Current: s.Kubeconfig})
 	join, joinErr := contract.JoinInfoSecret(s.ClusterKey(), contract.JoinInfo{WorkerURL: endpoint, CA: ca.PEM})
-	if err := cmp.Or(err, parseErr, joinErr); err != nil {
+	if err := cmp.Or(err, joinErr); err != nil {
 		p.Failed[condition] = err
 		return
 	}
-	p.TrackCertificate(content.Client)
-	secret, metadata := kubeconfig.Secret(s.ClusterKey(), config), s.ControlPlane.Spec.KubeconfigSecretMetadata
+	p.TrackCertificate(result.Client)
+	secret, metadata := kubeconfig.Secret(s.ClusterKey(), result.Kubeconfig), s.ControlPlane.Spec.KubeconfigSecretMetadata
 	secret.Labels, secret.Annotations = labels.Merge(metadata.Labels, secret.Labels), maps.Clone(metadata.Annotations)
-	p.AddWithEvent(condition, plan.RenewalEvent(secret.Name, renewal), plan.Apply{Object: secret})
+	p.AddWithEvent(condition, plan.RenewalEvent(secret.Name, result.Renewal), plan.Apply{Object: secret})
 	p.Apply(condition, join)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 // planTakeover makes this control plane responsible for the data that an earlier one may have left. It returns false if
@@ -44,7 +45,7 @@ func planTakeover(s *state.State, p *plan.Plan) bool {
 func planIdentitySecret(s *state.State, p *plan.Plan) {
 	const condition = controlplanev1.EtcdClusterHealthyCondition
 	if live := s.IdentitySecret; live != nil && !live.DeletionTimestamp.IsZero() {
-		if s.IsNew() || s.Annotation(contract.IdentityAnnotation) != "" {
+		if s.IsNew() || s.Annotation(identity.Annotation) != "" {
 			p.Add(condition, plan.PatchMetadata{Object: live, RemoveFinalizer: contract.DataFinalizer})
 		}
 	}

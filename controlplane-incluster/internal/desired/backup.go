@@ -197,7 +197,7 @@ func (b Backup) snapshotContainer() corev1.Container {
 	host := b.Names.EtcdService() + "." + b.Names.Namespace
 	snapshot := helper(ContainerSnapshot, b.Image, "--endpoint="+etcd.URL(host, etcd.ClientPort),
 		"--certificates="+etcd.CertificatesPath, "--pki="+filesPath+"/pki", "--storage="+identityPath+"/"+KeyStorage,
-		"--prefix="+b.Identity.KeyPrefix(b.Names), "--volume="+snapshotsPath,
+		"--prefix="+b.Identity.KeyPrefix(b.Names.Cluster), "--volume="+snapshotsPath,
 		"--dir="+b.Names.Snapshots(b.Identity), "--work="+workPath,
 		"--report="+reportPath)
 	snapshot.SecurityContext = asEtcdUser()

@@ -4,20 +4,18 @@ package desired
 
 import (
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 // PairSecret returns the Cluster API Secret for a key pair. Its name is part of the contract and is never truncated.
 func PairSecret(names Names, purpose pki.Purpose, pair pki.Pair) *corev1.Secret {
-	secret := &corev1.Secret{Type: clusterv1.ClusterSecretType, Data: map[string][]byte{
-		pki.CertKey: pair.Cert, pki.PrivateKeyKey: pair.Key,
-	}}
-	secret.Namespace, secret.Name = names.Namespace, purpose.SecretName(names.Cluster)
-	secret.Labels = contract.ClusterLabels(names.Cluster)
+	secret := identity.PairSecret(types.NamespacedName{Namespace: names.Namespace, Name: names.Cluster}, purpose, pair)
 	secret.Finalizers = []string{contract.DataFinalizer}
 	return secret
 }

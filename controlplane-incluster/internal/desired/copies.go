@@ -3,45 +3,16 @@
 package desired
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
-
-// UnknownOriginal is the result of [CopyOf] if the copied objects do not name their origin.
-const UnknownOriginal = "another Cluster"
-
-// CopyOf describes the Cluster from which a control plane or its identity Secret was copied, or returns "". secret may
-// be nil. A manifest that is reused under another name is not a copy, because it shares no child objects.
-func CopyOf(cluster types.NamespacedName, controlPlane metav1.Object, secret *corev1.Secret) string {
-	own := contract.ClusterHash(cluster)
-	// RecordedIdentity reports malformed values.
-	annotated, _ := readIdentity(controlPlane.GetAnnotations()[contract.IdentityAnnotation])
-	stored, _ := readIdentity(string(cmp.Or(secret, &corev1.Secret{}).Data[keyIdentity]))
-	if annotated.Cluster == own || stored.Cluster == own {
-		return ""
-	}
-	for _, identity := range []Identity{annotated, stored} {
-		original := types.NamespacedName{Namespace: identity.Namespace, Name: cluster.Name}
-		if identity.Cluster == contract.ClusterHash(original) {
-			return "Cluster " + original.String()
-		}
-	}
-	if stored.Cluster != "" {
-		return UnknownOriginal
-	}
-	return ""
-}
 
 // bindToNamespace prevents a pod from starting in another namespace, without any help from the manager. The first
 // container that runs the provider image performs the check.

@@ -12,49 +12,23 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 const defaultIngressPort = 443
 
-// Source is the origin of an endpoint's address.
-type Source string
-
 // Endpoint sources.
 const (
 	// SourceUser is spec.ingress, spec.externalAddress or spec.controlPlaneEndpoint. It does not depend on the Service.
-	SourceUser Source = "User"
+	SourceUser = "User"
 	// SourceService is the cluster IP or load balancer address of the Service.
-	SourceService Source = "Service"
+	SourceService = "Service"
 	// SourceNode is the address of a management cluster node.
-	SourceNode Source = "Node"
+	SourceNode = "Node"
 )
 
 // Endpoint is the address that machines and clients use to reach a control plane.
-type Endpoint struct {
-	// Host is a DNS name or an IP address.
-	Host string `json:"host"`
-	// Port is the port of the API server.
-	Port int32 `json:"port"`
-	// KonnectivityHost is set only behind a gateway. Otherwise konnectivity agents use Host.
-	KonnectivityHost string `json:"konnectivityHost,omitempty"`
-	// KonnectivityPort is the port for konnectivity agents.
-	KonnectivityPort int32 `json:"konnectivityPort"`
-	// Source is the origin of Host.
-	Source Source `json:"source"`
-}
-
-// URL returns the URL of the API server.
-func (e Endpoint) URL() string {
-	return "https://" + net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
-}
-
-// KonnectivityAddress returns the host and port for konnectivity agents.
-func (e Endpoint) KonnectivityAddress() string {
-	return net.JoinHostPort(cmp.Or(e.KonnectivityHost, e.Host), strconv.Itoa(int(e.KonnectivityPort)))
-}
-
-// BehindGateway reports whether the endpoint comes from spec.ingress.
-func (e Endpoint) BehindGateway() bool { return e.KonnectivityHost != "" }
+type Endpoint = identity.Endpoint
 
 // SplitAddress splits an external address into host and port; the port is 0 when there is none.
 func SplitAddress(address string) (host string, port int32) {

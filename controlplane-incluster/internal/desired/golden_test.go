@@ -77,7 +77,7 @@ func (in input) k0s(t *testing.T) desired.K0s {
 	return desired.K0s{
 		Names: in.names(), Settings: spec.ControlPlaneSettings, Release: release, Endpoint: decision.Endpoint,
 		Network: in.Cluster.Spec.ClusterNetwork, Pairs: pairs, DataSource: in.DataSource,
-		Prefix: desired.Identity{}.KeyPrefix(in.names()), KubeconfigGeneration: "1", AdminCA: []byte("admin CA"),
+		Prefix: desired.Identity{}.KeyPrefix(in.names().Cluster), KubeconfigGeneration: "1", AdminCA: []byte("admin CA"),
 	}
 }
 

@@ -106,7 +106,7 @@ func (n Names) AllSnapshots() string { return n.Namespace + "/" + n.Cluster }
 // Snapshots is the directory for a cluster's snapshots. It is unchanged after a move or a management cluster restore. A
 // reinitialized cluster, or a copy with other CAs or another address, has its own and cannot prune the original's.
 func (n Names) Snapshots(identity Identity) string {
-	key := fmt.Appendln(nil, identity.Storage, identity.CAs[pki.KubernetesCA], identity.Endpoint.Host)
+	key := fmt.Appendln(nil, identity.Storage, identity.Keys[pki.KubernetesCA], identity.Endpoint.Host)
 	return n.AllSnapshots() + "/" + shortHash(key)
 }
 

@@ -10,8 +10,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -109,22 +111,23 @@ func TestRevision_LeafValidity(t *testing.T) {
 
 func TestRecordedIdentity(t *testing.T) {
 	t.Parallel()
-	identity := desired.Identity{
-		Cluster: "tiger", Storage: "uid",
-		CAs: map[pki.Purpose]string{pki.KubernetesCA: "a"}, Endpoint: desired.Endpoint{Host: "h", Port: 1},
+	tiger, lion := &metav1.ObjectMeta{Name: "tiger"}, &metav1.ObjectMeta{Name: "lion"}
+	recorded := desired.Identity{
+		Cluster: identity.For(tiger).Cluster, Storage: "uid",
+		Keys: map[pki.Purpose]string{pki.KubernetesCA: "a"}, Endpoint: desired.Endpoint{Host: "h", Port: 1},
 	}
 	in := readInput(t, "etcd-loadbalancer")
-	secret := desired.IdentitySecret(in.names(), identity, "uid")
+	secret := desired.IdentitySecret(in.names(), recorded, "uid")
 	assert.Equal(t, "uid", string(secret.Data[desired.KeyStorage]))
-	read, err := desired.RecordedIdentity("tiger", in.ControlPlane, secret)
+	read, err := desired.RecordedIdentity(tiger, in.ControlPlane, secret)
 	require.NoError(t, err)
-	assert.Equal(t, identity, read, "must fall back to the Secret without the annotation")
-	in.ControlPlane.Annotations = map[string]string{"k0smotron.io/identity": identity.String()}
-	read, err = desired.RecordedIdentity("lion", in.ControlPlane, nil)
+	assert.Equal(t, recorded, read, "must fall back to the Secret without the annotation")
+	in.ControlPlane.Annotations = map[string]string{"k0smotron.io/identity": recorded.String()}
+	read, err = desired.RecordedIdentity(lion, in.ControlPlane, nil)
 	require.NoError(t, err)
 	assert.Zero(t, read, "must ignore an annotation copied from another cluster")
 	in.ControlPlane.Annotations = map[string]string{"k0smotron.io/identity": "{"}
-	_, err = desired.RecordedIdentity("tiger", in.ControlPlane, secret)
+	_, err = desired.RecordedIdentity(tiger, in.ControlPlane, secret)
 	require.Error(t, err)
 	assert.NotContains(
 		t,

@@ -91,7 +91,7 @@ func TestSelect(t *testing.T) {
 	nodes := []corev1.Node{
 		node("broken", "10.0.0.1", corev1.ConditionFalse), node("good", "10.0.0.2", corev1.ConditionTrue),
 	}
-	published := func(host string, port int32, source desired.Source) desired.Endpoint {
+	published := func(host string, port int32, source string) desired.Endpoint {
 		return desired.Endpoint{Host: host, Port: port, KonnectivityPort: 8132, Source: source}
 	}
 	balancer := published("1.2.3.4", 443, desired.SourceService)

@@ -89,6 +89,9 @@ type OnHost struct{ Action Action }
 // CreateHostOwner creates the owner of the objects on the remote host, and their namespace. It requires [OnHost].
 type CreateHostOwner struct{ Owner *corev1.ConfigMap }
 
+// AdoptHostOwner sets the data of the existing owner on the remote host, unless it has changed. It requires [OnHost].
+type AdoptHostOwner struct{ Live, Owner *corev1.ConfigMap }
+
 // StopProbing stops the background probes of the control plane.
 type StopProbing struct{}
 
@@ -109,6 +112,7 @@ func (SetInfrastructureRef) isAction()    {}
 func (OrphanChildren) isAction()          {}
 func (SetClusterOwner) isAction()         {}
 func (OnHost) isAction()                  {}
+func (AdoptHostOwner) isAction()          {}
 func (CreateHostOwner) isAction()         {}
 func (StopProbing) isAction()             {}
 func (ReconcileAgain) isAction()          {}

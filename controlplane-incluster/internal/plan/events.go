@@ -20,7 +20,6 @@ const (
 	Scaled                    = "Scaled"
 	ChildrenOrphaned          = "ChildrenOrphaned"
 	HostAdopted               = "HostAdopted"
-	FinalizerRemoved          = "FinalizerRemoved"
 
 	EtcdMemberAdded           = "EtcdMemberAdded"
 	EtcdMemberPromoted        = "EtcdMemberPromoted"

@@ -21,7 +21,7 @@ import (
 // Owner returns the ConfigMap that takes the place of the Cluster as the owner of the objects on a remote host.
 func Owner(names desired.Names, cluster types.UID) *corev1.ConfigMap {
 	owner := &corev1.ConfigMap{ObjectMeta: names.Meta(desired.RoleHost, names.Host())}
-	owner.Annotations = map[string]string{state.HostClusterAnnotation: string(cluster)}
+	owner.Data = map[string]string{state.KeyHostCluster: string(cluster)}
 	owner.Finalizers = []string{contract.DataFinalizer}
 	return owner
 }
@@ -32,7 +32,7 @@ func PlanOwner(s *state.State, p *plan.Plan) {
 	if live := s.Host.Owner; live != nil {
 		p.AddWithEvent(plan.Required,
 			plan.Eventf(plan.HostAdopted, "Adopted the objects on the host cluster: %s is set", controlplanev1.AdoptHostAnnotation),
-			plan.OnHost{Action: plan.PatchMetadata{Object: live, SetAnnotations: owner.Annotations}})
+			plan.OnHost{Action: plan.AdoptHostOwner{Live: live, Owner: owner}})
 	} else {
 		p.AddWithEvent(plan.Required, plan.Because("the host cluster needs it for this Cluster"),
 			plan.OnHost{Action: plan.CreateHostOwner{Owner: owner}})

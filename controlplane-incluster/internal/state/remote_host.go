@@ -38,8 +38,8 @@ type Host struct {
 	Copies []client.Object
 }
 
-// HostClusterAnnotation on the owner ConfigMap is the UID of the Cluster. Any other value blocks all changes on the host.
-const HostClusterAnnotation = "k0smotron.io/cluster-uid"
+// KeyHostCluster in the owner ConfigMap is the UID of the Cluster. Any other value blocks all changes on the host.
+const KeyHostCluster = "cluster-uid"
 
 // HostRecord identifies the host of a Cluster, and describes how to clean it up.
 type HostRecord struct {
@@ -97,7 +97,7 @@ func (h *Host) ClusterUID() string {
 	if h.Owner == nil {
 		return ""
 	}
-	return h.Owner.Annotations[HostClusterAnnotation]
+	return h.Owner.Data[KeyHostCluster]
 }
 
 // HostAdoptionToken returns the value of [controlplanev1.AdoptHostAnnotation] that makes the Cluster use the host, or "" if the

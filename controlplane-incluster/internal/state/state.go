@@ -180,6 +180,11 @@ func (s *State) ClusterKey() types.NamespacedName {
 	return types.NamespacedName{Namespace: s.ControlPlane.Namespace, Name: s.Cluster.Name}
 }
 
+// ClusterMeta returns the namespace, name and UID of the Cluster.
+func (s *State) ClusterMeta() *metav1.ObjectMeta {
+	return &metav1.ObjectMeta{Namespace: s.ControlPlane.Namespace, Name: s.Cluster.Name, UID: s.Cluster.UID}
+}
+
 // Annotation returns the value of an annotation of the control plane.
 func (s *State) Annotation(key string) string { return s.ControlPlane.Annotations[key] }
 
@@ -189,7 +194,7 @@ func (s *State) HasAnnotation(key string) bool {
 }
 
 // Initialized reports whether the cluster has data to protect. It is false again during a reinitialization.
-func (s *State) Initialized() bool { return !s.Identity.IsZero() }
+func (s *State) Initialized() bool { return s.Identity.Initialized() }
 
 // IsNew reports whether the cluster has never been initialized.
 func (s *State) IsNew() bool { return s.Identity.Cluster == "" }
@@ -240,11 +245,7 @@ func (s *State) DesiredIdentitySecret() *corev1.Secret {
 
 // StoredPair returns the key pair in the Secret for purpose, or the zero value if the Secret does not exist.
 func (s *State) StoredPair(purpose pki.Purpose) pki.Pair {
-	secret := s.PairSecrets[purpose]
-	if secret == nil {
-		return pki.Pair{}
-	}
-	return pki.Pair{Cert: secret.Data[pki.CertKey], Key: secret.Data[pki.PrivateKeyKey]}
+	return pki.PairOf(purpose, s.PairSecrets[purpose])
 }
 
 // Sooner returns the shorter of two delays, where 0 means never.

@@ -5,7 +5,6 @@ package webhook
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -17,7 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway/lookup"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 // validateIngress validates spec.ingress and the fields that depend on it.
@@ -39,9 +38,8 @@ func (c ControlPlane) validateIngress(controlPlane *controlplanev1.K0smotronCont
 func (c ControlPlane) validateIngressChange(
 	ctx context.Context, before, after *controlplanev1.K0smotronControlPlane,
 ) (admission.Warnings, field.ErrorList) {
-	var identity desired.Identity
-	_ = json.Unmarshal([]byte(before.Annotations[contract.IdentityAnnotation]), &identity) // A new cluster has none.
-	if err := desired.CheckIngressChange(after.Spec.Ingress, identity.Endpoint); err != nil && before.Initialized() {
+	published := identity.Annotated(before).Endpoint
+	if err := desired.CheckIngressChange(after.Spec.Ingress, published); err != nil && before.Initialized() {
 		return nil, field.ErrorList{field.Forbidden(specPath("ingress"),
 			err.Error()+"; revert the change, or create a new Cluster and migrate the workloads")}
 	}
@@ -59,7 +57,7 @@ func (c ControlPlane) checkReservations(
 		Namespace: after.Namespace,
 		Name:      cmp.Or(after.Labels[clusterv1.ClusterNameLabel], after.Name),
 	}
-	initialized := after.Annotations[contract.IdentityAnnotation] != ""
+	initialized := after.Annotations[identity.Annotation] != ""
 	for i, host := range after.Spec.Ingress.Hosts() {
 		if c.live == nil || slices.Contains(before.Spec.Ingress.Hosts(), host) {
 			continue

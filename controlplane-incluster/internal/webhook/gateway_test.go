@@ -13,7 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -27,8 +27,7 @@ func TestIngress_RejectsHostNameOfOtherNamespace(t *testing.T) {
 		"is already used by a Cluster in another namespace")
 	assert.NoError(t, env.Client.Create(t.Context(), object(t, owner.Namespace, spec), client.DryRunAll))
 	restored := object(t, "default", spec)
-	identity := desired.Identity{Cluster: contract.ClusterHash(client.ObjectKeyFromObject(restored))}
-	restored.SetAnnotations(map[string]string{contract.IdentityAnnotation: identity.String()})
+	identity.Format().Set(restored, identity.For(restored))
 	assert.NoError(t, env.Client.Create(t.Context(), restored, client.DryRunAll))
 }
 
@@ -38,7 +37,7 @@ func TestIngress_IsImmutableAfterInitialization(t *testing.T) {
 	before.Spec.Version, before.Spec.Ingress = "v1.36.3", controlplanev1.IngressSpec{APIHost: "a", KonnectivityHost: "b"}
 	endpoint := desired.IngressEndpoint(before.Spec.Ingress)
 	update := func(ingress controlplanev1.IngressSpec) error {
-		before.Annotations = map[string]string{contract.IdentityAnnotation: desired.Identity{Endpoint: endpoint}.String()}
+		before.Annotations = map[string]string{identity.Annotation: desired.Identity{Endpoint: endpoint}.String()}
 		after := before.DeepCopy()
 		after.Spec.Ingress = ingress
 		_, err := webhook.ControlPlane{}.ValidateUpdate(t.Context(), before, after)

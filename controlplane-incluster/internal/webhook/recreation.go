@@ -14,7 +14,6 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // keepEndpoint copies spec.controlPlaneEndpoint from the stored object if an update omits it. The controller sets the
@@ -46,13 +45,9 @@ func (c ControlPlane) validateRecreation(
 		if cluster.Spec.ControlPlaneRef != ref || c.reader.Get(ctx, key, secret) != nil {
 			continue
 		}
-		identity, err := desired.RecordedIdentity(
-			contract.ClusterHash(client.ObjectKeyFromObject(cluster)),
-			controlPlane,
-			secret,
-		)
+		recorded, err := desired.RecordedIdentity(cluster, controlPlane, secret)
 		if err == nil {
-			err = desired.RecordedConstraints(secret).Check(controlPlane, identity.Endpoint)
+			err = desired.RecordedConstraints(secret).Check(controlPlane, recorded.Endpoint)
 		}
 		if err != nil {
 			return field.ErrorList{field.Forbidden(field.NewPath("spec"), "Cluster "+cluster.Name+" already has data: "+

@@ -3,7 +3,6 @@
 package webhook
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -12,16 +11,14 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 // validateServiceChange rejects changes that disconnect machines from an endpoint that the provider chose. Unlike the
 // CRD's rules, it covers patches, and an externalAddress that only repeats the address of the Service.
 func validateServiceChange(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
-	var identity desired.Identity
-	err := json.Unmarshal([]byte(before.Annotations[contract.IdentityAnnotation]), &identity)
-	published := identity.Endpoint
-	if err != nil || published.Host == "" || published.Source == desired.SourceUser {
+	published := identity.Annotated(before).Endpoint
+	if published.Host == "" || published.Source == desired.SourceUser {
 		return nil
 	}
 	old := desired.Service(desired.Names{}, before.Spec.ControlPlaneSettings, published, nil).Spec

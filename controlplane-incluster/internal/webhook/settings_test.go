@@ -15,7 +15,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 func patchOf(kind, content string) string {
@@ -109,7 +109,7 @@ func TestAdvice_ServiceKeepsPublishedEndpoint(t *testing.T) {
 	t.Parallel()
 	const balancer = "service: {type: LoadBalancer}, "
 	before := withSpec(t, balancer)
-	before.Annotations = map[string]string{contract.IdentityAnnotation: desired.Identity{Endpoint: desired.Endpoint{
+	before.Annotations = map[string]string{identity.Annotation: desired.Identity{Endpoint: desired.Endpoint{
 		Host: "192.0.2.1", Port: 30443, KonnectivityPort: 30132, Source: desired.SourceService,
 	}}.String()}
 	for fields, rejected := range map[string]bool{

@@ -4,6 +4,9 @@ package v1beta2
 
 // Annotations that users set or remove.
 const (
+	// AcceptChangeAnnotation on a K0sControlPlane accepts a new endpoint or a new address of the external datastore. Its
+	// value is the endpoint as host:port, or the token in the condition, so it cannot affect another change.
+	AcceptChangeAnnotation = "k0smotron.io/accept-change"
 	// IgnoreEndpointConflictAnnotation on a K0sControlPlane initializes the cluster although another TLS server responds
 	// at its endpoint.
 	IgnoreEndpointConflictAnnotation = "k0smotron.io/ignore-endpoint-conflict"

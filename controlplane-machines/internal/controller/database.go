@@ -14,8 +14,6 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
@@ -40,15 +38,14 @@ func (r *Reconciler) readDatabase(ctx context.Context, o *observation) error {
 	if err != nil {
 		return err
 	}
-	recorded := state.Recorded(o.ControlPlane, o.Cluster, contract.DatabaseAnnotation)
-	known := state.RecordedClusterUID(o.ControlPlane, o.Cluster) != ""
+	recorded, known := o.identity().Database, o.identity().Initialized()
 	switch {
-	case recorded == "" || !known && len(o.machines) == 0:
+	case recorded == "" || o.accepts(fingerprint) || !known && len(o.machines) == 0:
 		o.database = fingerprint
 	case recorded != fingerprint && known:
 		o.waitForDatabase("The kine data source, or the endpoints or prefix of the external etcd, changed after " +
-			"initialization; revert the change. If the data has moved to a new address, see " +
-			docs.MachinesDatabaseChanged)
+			"initialization; revert the change. If the data has moved to the new address (token " + fingerprint +
+			"), see " + docs.MachinesDatabaseChanged)
 	}
 	if o.everInitialized() || len(o.machines) > 0 {
 		return nil

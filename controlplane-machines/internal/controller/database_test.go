@@ -3,6 +3,7 @@
 package controller_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -13,7 +14,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 func TestReconcile_RejectsSharedDatabase(t *testing.T) {
@@ -104,8 +105,15 @@ func TestReconcile_BlocksDatabaseChange(t *testing.T) {
 	assert.Len(t, f.settled().names(), 2, "a password change is allowed")
 
 	source("tiger:second@10.0.0.10/stays")
-	f.change(func(c *controlplanev1.K0sControlPlane) { delete(c.Annotations, contract.DatabaseAnnotation) })
+	f.step()
+	_, token, _ := strings.Cut(f.condition(controlplanev1.ConfigurationAppliedCondition).Message, "(token ")
+	token, _, _ = strings.Cut(token, ")")
+	f.change(func(c *controlplanev1.K0sControlPlane) { c.Annotations[controlplanev1.AcceptChangeAnnotation] = token })
 	f.change(replicas(3))
-	assert.Len(t, f.settled().names(), 3, "removing the annotation confirms the move")
-	assert.Contains(t, f.controlPlane.Annotations, contract.DatabaseAnnotation)
+	assert.Len(t, f.settled().names(), 3, "the annotation confirms the move")
+	assert.Equal(t, token, identity.Annotated(f.controlPlane).Database)
+
+	source("tiger:second@10.0.0.11/stays")
+	f.step()
+	f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse)
 }

@@ -28,7 +28,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
@@ -160,10 +160,15 @@ func normalize(object *unstructured.Unstructured) {
 		recorded.CreatedAt = time.Time{}
 		records.Machine.Set(object, recorded)
 	}
+	if recorded := identity.Annotated(object); len(recorded.Keys) > 0 {
+		for purpose := range recorded.Keys {
+			recorded.Keys[purpose] = "masked"
+		}
+		identity.Format().Set(object, recorded)
+	}
 	annotations := object.GetAnnotations()
 	for key := range annotations {
-		random := key == contract.KeysAnnotation
-		if random || strings.HasPrefix(key, "applied.k0smotron.io/") {
+		if strings.HasPrefix(key, "applied.k0smotron.io/") {
 			annotations[key] = "<masked>"
 		}
 	}

@@ -8,9 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -83,18 +81,16 @@ func (o *observation) readEndpoint() {
 // useRecordedEndpoint replaces a changed endpoint with the recorded one for this reconcile. Controllers created for a
 // new endpoint would lack the old name in their certificates.
 func (o *observation) useRecordedEndpoint() {
-	recorded := state.Recorded(o.ControlPlane, o.Cluster, contract.EndpointAnnotation)
-	named := o.Cluster.Spec.ControlPlaneEndpoint
-	host, port, _ := net.SplitHostPort(recorded)
-	number, err := strconv.ParseUint(port, 10, 16)
-	if err != nil || recorded == named.String() || !named.IsValid() {
+	endpoint, named := o.identity().Endpoint, o.Cluster.Spec.ControlPlaneEndpoint
+	recorded := clusterv1.APIEndpoint{Host: endpoint.Host, Port: endpoint.Port}
+	if !recorded.IsValid() || recorded == named || !named.IsValid() || o.accepts(named.String()) {
 		return
 	}
-	o.Cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: host, Port: int32(number)}
+	o.Cluster.Spec.ControlPlaneEndpoint = recorded
 	o.EndpointChanged = report.Problem{
 		Reason: controlplanev1.EndpointChangedReason,
-		Message: "The machines use " + recorded + ", but spec.controlPlaneEndpoint of Cluster " + o.Cluster.Name + " is " +
-			named.String() + ". No Machine is created or replaced until the change is reverted",
+		Message: "The machines use " + recorded.String() + ", but spec.controlPlaneEndpoint of Cluster " + o.Cluster.Name +
+			" is " + named.String() + ". No Machine is created or replaced until the change is reverted",
 	}
 }
 

@@ -18,9 +18,9 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -351,7 +351,7 @@ func TestReconcile_RestoredControlPlaneWaitsForCAs(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, func(c *controlplanev1.K0sControlPlane) {
 		cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: testenv.ClusterName}}
-		c.Annotations = map[string]string{contract.ClusterUIDAnnotation: state.FormatRecord(cluster, "original")}
+		identity.Format().Set(c, identity.Record{Cluster: identity.For(cluster).Cluster, Storage: "original"})
 	})
 	f.step()
 	assert.Contains(
@@ -378,7 +378,7 @@ func TestReconcile_RejectsRotatedKeys(t *testing.T) {
 			f.step()
 		}
 		assert.Contains(t, f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse).Message,
-			"secret "+secret.Name+": key tls.key: differs from the key that the cluster was initialized with")
+			"Secret "+secret.Name+": the key has changed since the cluster was initialized")
 		assert.Equal(t, before, f.names())
 		assert.Equal(t, access.Data, get(f, access.Name, &corev1.Secret{}).Data)
 		assert.True(t, conditions.IsTrue(get(f, before[0], &clusterv1.Machine{}), contract.K0sControllerHealthyCondition))

@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
@@ -27,7 +28,9 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
+	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 // machinePoolPollInterval is the requeue delay while MachinePools exist, because they are not watched.
@@ -61,6 +64,8 @@ type observation struct {
 	fingerprint string
 	// database is the hash of the external storage location, if it needs to be recorded.
 	database string
+	// pairSecrets are the Secrets of the key pairs. They are only read during maintenance.
+	pairSecrets map[pki.Purpose]*corev1.Secret
 	// missingContent describes the referenced Secrets and ConfigMaps that cannot be read.
 	missingContent []string
 	// rejections are the API server's errors for in-place updates of Machines.
@@ -89,6 +94,13 @@ type observation struct {
 func (o *observation) shouldReconcile() bool { return o.mode == decide.Manage && len(o.Paused) == 0 }
 
 func (o *observation) deleting() bool { return !o.ControlPlane.DeletionTimestamp.IsZero() }
+
+func (o *observation) identity() identity.Record { return state.Identity(o.ControlPlane, o.Cluster) }
+
+// accepts reports whether the user has accepted a new value for a part of the identity.
+func (o *observation) accepts(value string) bool {
+	return o.ControlPlane.Annotations[controlplanev1.AcceptChangeAnnotation] == value
+}
 
 func (o *observation) clusterKey() client.ObjectKey { return client.ObjectKeyFromObject(o.Cluster) }
 

@@ -113,7 +113,7 @@ func TestReconcile_SurvivesForegroundDeletionOfSecrets(t *testing.T) {
 	}
 	for _, name := range names { // Simulate a slow garbage collector.
 		f.steps(2)
-		require.Contains(t, get(f, recovery, &corev1.Secret{}).Finalizers, contract.RecoveryFinalizer)
+		require.Contains(t, get(f, recovery, &corev1.Secret{}).Finalizers, contract.DataFinalizer)
 		secret := get(f, name, &corev1.Secret{})
 		secret.Finalizers = slices.DeleteFunc(secret.Finalizers, func(finalizer string) bool {
 			return finalizer == metav1.FinalizerDeleteDependents
@@ -136,7 +136,7 @@ func TestReconcile_SurvivesDeletionOfAllChildren(t *testing.T) {
 	request := ctrl.Request{NamespacedName: client.ObjectKey{
 		Namespace: f.namespace, Name: contract.RecoverySecretName(f.cluster.Name),
 	}}
-	_, err := f.reconciler.FinalizeRecoverySecret(t.Context(), request)
+	_, err := f.reconciler.Finalizer().Reconcile(t.Context(), request)
 	require.NoError(t, err)
 	f.until("the Machines are replaced", func() bool {
 		return !slices.ContainsFunc(f.names(), func(name string) bool { return slices.Contains(names, name) })
@@ -148,7 +148,7 @@ func TestReconcile_SurvivesDeletionOfAllChildren(t *testing.T) {
 
 	f.deleteCluster()
 	require.NoError(t, env.Client.Delete(t.Context(), recovery))
-	_, err = f.reconciler.FinalizeRecoverySecret(t.Context(), request)
+	_, err = f.reconciler.Finalizer().Reconcile(t.Context(), request)
 	require.NoError(t, err)
 	assert.True(t, f.gone(recovery))
 }

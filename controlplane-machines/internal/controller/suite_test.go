@@ -33,6 +33,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -217,7 +218,7 @@ func (f *fixture) tryReconcile() (ctrl.Result, error) {
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
 			Namespace: f.namespace, Name: contract.KubeconfigName(f.cluster.Name),
 		}}
-		return fmt.Sprint(f.controlPlane.Finalizers, f.controlPlane.Annotations[contract.KeysAnnotation], f.gone(secret))
+		return fmt.Sprint(f.controlPlane.Finalizers, identity.Annotated(f.controlPlane).Keys, f.gone(secret))
 	}
 	before := prepared()
 	key := client.ObjectKeyFromObject(f.controlPlane)

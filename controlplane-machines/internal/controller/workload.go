@@ -4,14 +4,12 @@ package controller
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -21,7 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -116,9 +114,8 @@ func (o *observation) blockers() []string {
 // managesEtcd reports whether k0s runs etcd on the controllers. The recorded keys take precedence, because the spec of
 // a new control plane for an existing cluster is not checked for immutable fields at admission.
 func (o *observation) managesEtcd() bool {
-	keys := state.Recorded(o.ControlPlane, o.Cluster, contract.KeysAnnotation)
-	if keys != "" && state.RecordedClusterUID(o.ControlPlane, o.Cluster) != "" {
-		return strings.Contains(keys, string(pki.EtcdCA)+"=")
+	if recorded := o.identity(); len(recorded.Keys) > 0 && recorded.Initialized() {
+		return recorded.Keys[pki.EtcdCA] != ""
 	}
 	document, err := k0sconfig.Parse(o.ControlPlane.Spec.K0sConfigSpec.K0s.Raw)
 	return err != nil || k0sconfig.ManagesEtcd(document)
@@ -195,25 +192,20 @@ func (o *observation) setClusterMismatch(uid types.UID) {
 // recordIdentity records the database location before the first controller is created. It records the cluster UID and
 // the endpoint before initialization, once an owned Machine is a healthy member.
 func (r *Reconciler) recordIdentity(ctx context.Context, o *observation) (bool, error) {
-	records := map[string]string{contract.DatabaseAnnotation: o.database}
+	next := o.identity()
+	next.Database = cmp.Or(o.database, next.Database)
 	if o.k0s != nil && (o.State.HasClusterUID || o.State.IsIdentityConfirmed()) {
-		records[contract.ClusterUIDAnnotation] = string(o.k0s.ClusterUID)
+		next.Storage = cmp.Or(string(o.k0s.ClusterUID), next.Storage)
 		// Record only an endpoint that has responded. The kubeconfig follows an endpoint change one reconcile later.
 		if bytes.Contains(o.usedKubeconfig, []byte(o.serverURL()+"\n")) {
-			records[contract.EndpointAnnotation] = o.Cluster.Spec.ControlPlaneEndpoint.String()
+			endpoint := o.Cluster.Spec.ControlPlaneEndpoint
+			next.Endpoint = identity.Endpoint{Host: endpoint.Host, Port: endpoint.Port}
 		}
 	}
-	maps.DeleteFunc(records, func(annotation, value string) bool {
-		return value == "" || value == state.Recorded(o.ControlPlane, o.Cluster, annotation)
-	})
-	if len(records) == 0 {
+	if next.String() == o.identity().String() {
 		return false, nil
 	}
-	return true, r.Applier.Edit(ctx, o.ControlPlane, func() {
-		for annotation, value := range records {
-			metav1.SetMetaDataAnnotation(&o.ControlPlane.ObjectMeta, annotation, state.FormatRecord(o.Cluster, value))
-		}
-	})
+	return true, r.Applier.Edit(ctx, o.ControlPlane, func() { identity.Format().Set(o.ControlPlane, next) })
 }
 
 // watchK0sObjects watches EtcdMembers and ControlNodes, and reports whether the watches are established. A kind

@@ -22,7 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
@@ -81,7 +81,7 @@ func TestReconcile_IgnoresDifferentCluster(t *testing.T) {
 	require.NoError(t, f.workload.Delete(t.Context(), system("")))
 	require.NoError(t, f.workload.Create(t.Context(), system("original")))
 	f.settled()
-	assert.Equal(t, "original", state.Recorded(f.controlPlane, f.cluster, contract.ClusterUIDAnnotation))
+	assert.Equal(t, "original", state.Identity(f.controlPlane, f.cluster).Storage)
 
 	require.NoError(t, f.workload.Delete(t.Context(), system("")))
 	require.NoError(t, f.workload.Create(t.Context(), system("another")))
@@ -134,7 +134,9 @@ func TestReconcile_IgnoresCopiedAnnotations(t *testing.T) {
 
 	f := newFixture(t, quiet, func(c *controlplanev1.K0sControlPlane) {
 		c.Annotations = maps.Clone(copied.controlPlane.Annotations)
-		c.Annotations[contract.OriginAnnotation] = copied.namespace + "/another-name/1"
+		reused := identity.Annotated(c)
+		reused.Cluster = identity.For(&metav1.ObjectMeta{Namespace: copied.namespace, Name: "another-name"}).Cluster
+		identity.Format().Set(c, reused)
 	}).settled()
 	f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
 	_, found, err := unstructured.NestedBool(f.clusterConfig().Object, "spec", "telemetry", "enabled")
@@ -144,7 +146,7 @@ func TestReconcile_IgnoresCopiedAnnotations(t *testing.T) {
 	f.change(func(c *controlplanev1.K0sControlPlane) { maps.Copy(c.Annotations, copied.controlPlane.Annotations) })
 	f.step()
 	f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
-	assert.NotEmpty(t, state.Recorded(f.controlPlane, f.cluster, contract.KeysAnnotation))
+	assert.NotEmpty(t, state.Identity(f.controlPlane, f.cluster).Keys)
 }
 
 func TestReconcile_AppliesClusterConfigWithoutRollout(t *testing.T) {
@@ -335,10 +337,12 @@ func TestReconcile_KeepsRecordedEndpoint(t *testing.T) {
 	f.settled().requireCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionTrue)
 
 	name("tiger.example.org")
-	f.change(func(c *controlplanev1.K0sControlPlane) { delete(c.Annotations, contract.EndpointAnnotation) })
+	f.change(func(c *controlplanev1.K0sControlPlane) {
+		c.Annotations[controlplanev1.AcceptChangeAnnotation] = "tiger.example.org:6443"
+	})
 	f.settled()
 	assert.Contains(t, server(), "https://tiger.example.org:6443")
-	assert.Equal(t, "tiger.example.org:6443", state.Recorded(f.controlPlane, f.cluster, contract.EndpointAnnotation))
+	assert.Equal(t, "https://tiger.example.org:6443", state.Identity(f.controlPlane, f.cluster).Endpoint.URL())
 }
 
 // routedTo is an endpoint that routes new connections to the cluster with the given UID.

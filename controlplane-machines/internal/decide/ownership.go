@@ -9,6 +9,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
 // Mode is the extent to which a control plane may act on its cluster.
@@ -36,7 +37,10 @@ type Authority struct {
 // Authorize selects the mode of a reconcile, before any other decision. The Machines belong to the Cluster: only the
 // control plane that the Cluster references manages them, and they are deleted only with the Cluster.
 func Authorize(o state.Ownership) Authority {
-	if namespace, _ := o.CopiedFrom(); namespace != "" {
+	if err := o.CheckIdentity(); err != nil {
+		return Authority{Standby, record.UnreadableReason, err.Error()}
+	}
+	if original, _ := o.CopyOf(); original != "" {
 		return authorizeCopy(o)
 	}
 	_, foreign := o.Partition()
@@ -89,8 +93,8 @@ func authorizeDeletion(o state.Ownership) Authority {
 }
 
 func authorizeCopy(o state.Ownership) Authority {
-	namespace, children := o.CopiedFrom()
-	message := "This control plane is a copy of Cluster " + namespace + "/" + o.Cluster.Name + " and is not reconciled. "
+	original, children := o.CopyOf()
+	message := "This control plane is a copy of " + original + " and is not reconciled. "
 	switch {
 	case !o.ControlPlane.DeletionTimestamp.IsZero() && (!children || !o.ClusterExists()):
 		return Authority{Mode: Finalize}

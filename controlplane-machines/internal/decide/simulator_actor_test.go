@@ -17,7 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 // This file simulates GitOps and backup tools, which delete, create and restore objects one at a time while the manager
@@ -96,7 +96,7 @@ func (sim *simulator) authorize() bool {
 	mode := sim.mode(o)
 	if mode == decide.Inherit {
 		sim.edit(func(cp *controlplanev1.K0sControlPlane) {
-			desired.CopyRecords(&sim.recovery.ObjectMeta, &cp.ObjectMeta)
+			desired.Inherit(sim.recovery, &cp.ObjectMeta)
 		})
 		sim.syncCache()
 	}
@@ -113,12 +113,18 @@ func (sim *simulator) authorize() bool {
 			sim.syncCache()
 		}
 	}
-	if sim.cp.Annotations[contract.OriginAnnotation] == "" {
-		sim.record(contract.OriginAnnotation, desired.Origin(sim.cluster))
+	if !identity.Annotated(sim.cp).Describes(sim.cluster) {
+		sim.record(identity.Annotation, identity.For(sim.cluster).String())
 	} else if sim.recovery == nil && state.RecordedClusterUID(sim.cp, sim.cluster) != "" {
-		sim.recovery = desired.RecoverySecret(params, nil, nil)
+		sim.recovery = desired.RecoverySecret(params, nil)
 	}
 	return true
+}
+
+func (sim *simulator) recordStorage(uid string) {
+	recorded := state.Identity(sim.cp, sim.cluster)
+	recorded.Storage = uid
+	sim.record(identity.Annotation, recorded.String())
 }
 
 func shuffled[T any](sim *simulator, arg int, items []T) []T {

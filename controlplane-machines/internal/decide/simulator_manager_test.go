@@ -223,7 +223,7 @@ func (sim *simulator) recordState(s *state.State, workload *k0snode.Objects, wri
 	if !s.HasClusterUID && s.IsIdentityConfirmed() {
 		writes.write(func() {
 			sim.initialized = true // Users may have written data from now on.
-			sim.record(contract.ClusterUIDAnnotation, state.FormatRecord(sim.cluster, string(workload.ClusterUID)))
+			sim.recordStorage(string(workload.ClusterUID))
 		}, "records the cluster UID")
 	}
 	if changed || s.Initialized || !s.WasInitialized() && !slices.ContainsFunc(s.Machines, func(m state.Machine) bool {

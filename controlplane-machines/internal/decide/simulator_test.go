@@ -17,12 +17,12 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 // The simulator models the environment of the decisions: machines and disks, the infrastructure and bootstrap
@@ -124,7 +124,7 @@ func newSimulator(p profile, chain decide.Chain, trace func(string)) *simulator 
 		Namespace: "zoo", Name: "stripes", UID: "uid", Generation: 1, Annotations: map[string]string{},
 	}}
 	sim.reference(sim.cp)
-	sim.cp.Annotations[contract.OriginAnnotation] = desired.Origin(sim.cluster)
+	sim.cp.Annotations[identity.Annotation] = identity.For(sim.cluster).String()
 	sim.cp.Spec.Replicas, sim.cp.Spec.UpdateStrategy = new(int32(p.replicas)), p.strategy
 	sim.cp.Spec.InPlaceUpdate.StageTimeoutSeconds = 300
 	sim.cp.Spec = specOf(sim.cp.Spec, sim.revision, p.externalStorage)
@@ -141,7 +141,7 @@ func newSimulator(p profile, chain decide.Chain, trace func(string)) *simulator 
 		sim.addEstablishedNode()
 	}
 	if p.members == 0 && p.seed%2 == 0 {
-		sim.record(contract.ClusterUIDAnnotation, "lion/1")
+		sim.record(identity.Annotation, identity.Record{Cluster: "lion", Storage: "1"}.String())
 		sim.recordStep("copied manifest", "the manifest was copied from the Cluster lion")
 	}
 	sim.restartManager()
@@ -175,7 +175,7 @@ func (sim *simulator) addEstablishedNode() {
 	sim.edit(func(cp *controlplanev1.K0sControlPlane) {
 		cp.Status.Initialization.ControlPlaneInitialized = new(true)
 	})
-	sim.record(contract.ClusterUIDAnnotation, state.FormatRecord(sim.cluster, string(sim.uid())))
+	sim.recordStorage(string(sim.uid()))
 	sim.initialized = true
 	sim.now += 100
 }

@@ -21,6 +21,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 // MachineOptions contains the values that are specific to one new Machine.
@@ -52,7 +53,7 @@ func Machine(p Params, options MachineOptions, inputsHash string) *clusterv1.Mac
 	}
 	p.setInPlaceFields(machine, map[string]string{
 		contract.LeaveHookAnnotation: "",
-		contract.OriginAnnotation:    Origin(p.Cluster),
+		identity.Annotation:          identity.For(p.Cluster).String(),
 	})
 	records.Machine.Set(machine, records.Controller{
 		CreatedAt: records.Timestamp(options.CreatedAt), Replacements: options.Replacements, InputsHash: inputsHash,
@@ -75,7 +76,7 @@ func MachineInPlace(p Params, live *clusterv1.Machine) *clusterv1.Machine {
 	kept := map[string]string{contract.LeaveHookAnnotation: ""}
 	for _, record := range []string{
 		records.Machine.Key,
-		contract.OriginAnnotation,
+		identity.Annotation,
 	} {
 		if value, recorded := live.Annotations[record]; recorded {
 			kept[record] = value

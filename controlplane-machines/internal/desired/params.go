@@ -65,11 +65,6 @@ func (p Params) clusterOwner() metav1.OwnerReference {
 	}
 }
 
-// Origin returns the value of [contract.OriginAnnotation] for the objects of a Cluster.
-func Origin(cluster *clusterv1.Cluster) string {
-	return cluster.Namespace + "/" + cluster.Name + "/" + string(cluster.UID)
-}
-
 // Selector returns the label selector of the control plane Machines, for the scale subresource.
 func Selector(p Params) string {
 	return fmt.Sprintf("%s=%s,%s", clusterv1.ClusterNameLabel, p.Cluster.Name, clusterv1.MachineControlPlaneLabel)

@@ -8,59 +8,41 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// RecordAnnotations returns the annotations of a K0sControlPlane that describe its cluster. They must survive the
-// replacement of the K0sControlPlane.
-func RecordAnnotations() []string {
-	return []string{
-		contract.OriginAnnotation, contract.KeysAnnotation, contract.ClusterUIDAnnotation, contract.EndpointAnnotation,
-		contract.DatabaseAnnotation,
+// RecoverySecret returns the Secret with the identity of a cluster and the spare copies of its key pairs. It stores the
+// type of each pair's Secret, which is immutable and may be specified in the user's manifest.
+func RecoverySecret(p Params, pairs map[pki.Purpose]*corev1.Secret) *corev1.Secret {
+	secret := &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: p.Cluster.Namespace, Name: contract.RecoverySecretName(p.Cluster.Name),
+			Labels: contract.ClusterLabels(p.Cluster.Name), Finalizers: []string{contract.DataFinalizer},
+		},
+		Type: contract.RecoverySecretType,
+		Data: map[string][]byte{identity.SecretKey: []byte(p.ControlPlane.Annotations[identity.Annotation])},
 	}
-}
-
-// CopyRecords sets the [RecordAnnotations] of one object on another.
-func CopyRecords(from, to *metav1.ObjectMeta) {
-	records.CopyRemediation(from, to)
-	for _, key := range RecordAnnotations() {
-		if value, found := from.Annotations[key]; found {
-			metav1.SetMetaDataAnnotation(to, key, value)
-		}
-	}
-}
-
-// RecoverySecret returns the Secret from which deleted key pairs and the records of a new K0sControlPlane are restored.
-// secretTypes contains the type of each pair's Secret, which is immutable and may be specified in the user's manifest.
-func RecoverySecret(
-	p Params, pairs map[pki.Purpose]pki.Pair, secretTypes map[pki.Purpose]corev1.SecretType,
-) *corev1.Secret {
-	secret := p.secret(contract.RecoverySecretName(p.Cluster.Name), contract.RecoverySecretType)
-	secret.Finalizers = []string{contract.RecoveryFinalizer}
-	CopyRecords(&p.ControlPlane.ObjectMeta, &secret.ObjectMeta)
-	for purpose, pair := range pairs {
+	records.CopyRemediation(&p.ControlPlane.ObjectMeta, &secret.ObjectMeta)
+	for purpose, stored := range pairs {
+		pair := pki.PairOf(purpose, stored)
 		secret.Data[string(purpose)+".crt"], secret.Data[string(purpose)+".key"] = pair.Cert, pair.Key
-		secret.Data[string(purpose)+".type"] = []byte(secretTypes[purpose])
+		secret.Data[string(purpose)+".type"] = []byte(stored.Type)
 	}
 	return secret
 }
 
-// RecoveredPair returns the Secret of a key pair from the recovery Secret, or nil if the pair is not stored there.
-func RecoveredPair(p Params, recovery *corev1.Secret, purpose pki.Purpose) *corev1.Secret {
+// SparePair returns a key pair from the recovery Secret and the type of its Secret, or zero values.
+func SparePair(recovery *corev1.Secret, purpose pki.Purpose) (pki.Pair, corev1.SecretType) {
 	stored := func(suffix string) []byte { return recovery.Data[string(purpose)+suffix] }
 	if len(stored(".key")) == 0 {
-		return nil
+		return pki.Pair{}, ""
 	}
-	secret := p.secret(purpose.SecretName(p.Cluster.Name), corev1.SecretType(stored(".type")))
-	secret.Data[pki.CertKey], secret.Data[pki.PrivateKeyKey] = stored(".crt"), stored(".key")
-	return secret
+	return pki.Pair{Cert: stored(".crt"), Key: stored(".key")}, corev1.SecretType(stored(".type"))
 }
 
-func (p Params) secret(name string, secretType corev1.SecretType) *corev1.Secret {
-	return &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: p.Cluster.Namespace, Name: name, Labels: contract.ClusterLabels(p.Cluster.Name),
-		},
-		Type: secretType, Data: map[string][]byte{},
-	}
+// Inherit copies the records in the recovery Secret to a control plane.
+func Inherit(recovery *corev1.Secret, controlPlane *metav1.ObjectMeta) {
+	identity.Format().Set(controlPlane, identity.Stored(recovery))
+	records.CopyRemediation(&recovery.ObjectMeta, controlPlane)
 }

@@ -91,12 +91,17 @@ func (in Input) machinesWithOldCA() []string {
 
 // leafExpiries estimates when the k0s certificates on each Machine expire. k0s renews them on restart, which the
 // manager cannot observe. The estimate counts from the Machine's creation or last in-place update, so it can be
-// early but never late.
+// early but never late. k0s does not renew the certificates of an etcd CA whose name it does not recognize.
 func (in Input) leafExpiries() []certificateExpiry {
+	renewable := pki.VerifyIssuerName(pki.EtcdCA, in.Pairs) == nil
 	var all []certificateExpiry
 	for _, m := range in.machines() {
 		validity := cmp.Or(in.CertificateValidities[m.Name], in.State.CertificateValidity)
-		all = append(all, certificateExpiry{m.Name, records.Machine.Get(m.Object).StartTime(m.Object).Add(validity)})
+		expiry := certificateExpiry{m.Name, records.Machine.Get(m.Object).StartTime(m.Object).Add(validity)}
+		if !renewable {
+			expiry = certificateExpiry{m.Name + " (restarts do not renew its etcd certificates)", m.Created.Add(validity)}
+		}
+		all = append(all, expiry)
 	}
 	return all
 }

@@ -4,6 +4,7 @@ package state
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,11 +12,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
-	"github.com/k0smotron/k0smotron/shared/limits"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 // Ownership contains the objects that determine whether a control plane may act on a cluster.
@@ -43,55 +43,49 @@ func OwnerName(object metav1.Object) string {
 	return ""
 }
 
-// CopiedFrom returns the namespace from which the objects were copied, or "". children is true if the copy includes
+// CheckIdentity returns an error if the identity on any of the objects is unreadable.
+func (o Ownership) CheckIdentity() error {
+	err := identity.Check(o.Cluster, o.ControlPlane, o.Recovery)
+	for _, machine := range o.Machines {
+		err = cmp.Or(err, identity.Format().Check(machine))
+	}
+	return err
+}
+
+// CopyOf describes the Cluster from which the objects were copied, or returns "". children is true if the copy includes
 // child objects, and therefore probably the infrastructure objects of the original.
-func (o Ownership) CopiedFrom() (namespace string, children bool) {
+func (o Ownership) CopyOf() (original string, children bool) {
 	if o.HasRecovery() {
 		return "", false
 	}
-	if o.Recovery != nil {
-		namespace = copiedFrom(o.Cluster, o.Recovery)
-	}
+	records := append(make([]identity.Record, 0, len(o.Machines)+1), identity.Stored(o.Recovery))
 	for _, machine := range o.Machines {
-		namespace = cmp.Or(namespace, copiedFrom(o.Cluster, machine))
+		records = append(records, identity.Annotated(machine))
 	}
-	return cmp.Or(namespace, copiedFrom(o.Cluster, o.ControlPlane)), namespace != ""
+	return identity.CopyOf(o.Cluster, identity.Annotated(o.ControlPlane), records...), o.anyCopied(records...)
 }
 
-// copiedFrom ignores the origin of a manifest that is reused for a Cluster with another name, because that Cluster
-// shares no child objects with the original.
-func copiedFrom(cluster *clusterv1.Cluster, object metav1.Object) string {
-	namespace, rest, _ := strings.Cut(object.GetAnnotations()[contract.OriginAnnotation], "/")
-	if namespace == cluster.Namespace || !strings.HasPrefix(rest, cluster.Name+"/") {
-		return ""
-	}
-	return limits.Line(namespace)
+func (o Ownership) anyCopied(children ...identity.Record) bool {
+	return identity.CopyOf(o.Cluster, identity.Record{}, children...) != ""
 }
 
-// IsRestored reports whether any of the objects was created for an earlier Cluster with the same namespace and name.
-// Such an object comes from a backup or a move, so it may not reflect everything that has happened to the cluster.
+// IsRestored reports whether any of the objects is [identity.Restored].
 func IsRestored[T metav1.Object](cluster *clusterv1.Cluster, objects ...T) bool {
 	return slices.ContainsFunc(objects, func(object T) bool {
-		uid, found := strings.CutPrefix(
-			object.GetAnnotations()[contract.OriginAnnotation], cluster.Namespace+"/"+cluster.Name+"/")
-		return found && uid != string(cluster.UID)
+		return identity.Annotated(object).Classify(cluster) == identity.Restored
 	})
 }
 
-// HasRecovery reports whether the recovery Secret describes this cluster. A Secret that awaits garbage collection
-// belongs to a deleted Cluster.
+// HasRecovery reports whether the recovery Secret describes this cluster.
 func (o Ownership) HasRecovery() bool {
-	return o.Recovery != nil && RecordedClusterUID(o.Recovery, o.Cluster) != "" &&
-		(metav1.GetControllerOfNoCopy(o.Recovery) == nil || metav1.IsControlledBy(o.Recovery, o.Cluster))
+	stored := identity.Stored(o.Recovery)
+	return stored.Initialized() && stored.Describes(o.Cluster) && !identity.OwnedByEarlier(o.Cluster, o.Recovery)
 }
 
 // LacksRecords reports whether the control plane must take the identity of its cluster from the recovery Secret.
 func (o Ownership) LacksRecords() bool {
-	return o.HasRecovery() && slices.ContainsFunc([]string{contract.ClusterUIDAnnotation, contract.KeysAnnotation},
-		func(key string) bool {
-			stored := o.Recovery.Annotations[key]
-			return stored != "" && stored != o.ControlPlane.Annotations[key]
-		})
+	stored, annotated := identity.Stored(o.Recovery), Identity(o.ControlPlane, o.Cluster)
+	return o.HasRecovery() && (stored.Storage != annotated.Storage || !maps.Equal(stored.Keys, annotated.Keys))
 }
 
 // Partition returns the Machines that belong to the control plane, and the names of the others. The control plane that
@@ -99,7 +93,7 @@ func (o Ownership) LacksRecords() bool {
 func (o Ownership) Partition() (own []*clusterv1.Machine, foreign []string) {
 	for _, machine := range o.Machines {
 		inherited := o.ControlPlane.IsReferencedBy(o.Cluster) && isAdoptable(machine)
-		if (inherited || IsOwned(machine, o.ControlPlane)) && copiedFrom(o.Cluster, machine) == "" {
+		if (inherited || IsOwned(machine, o.ControlPlane)) && !o.anyCopied(identity.Annotated(machine)) {
 			own = append(own, machine)
 		} else {
 			foreign = append(foreign, machine.Name)
@@ -113,7 +107,7 @@ func isAdoptable(machine *clusterv1.Machine) bool {
 	if owner := metav1.GetControllerOfNoCopy(machine); owner != nil {
 		return owner.Kind == "K0sControlPlane"
 	}
-	return metav1.HasAnnotation(machine.ObjectMeta, contract.OriginAnnotation) ||
+	return metav1.HasAnnotation(machine.ObjectMeta, identity.Annotation) ||
 		metav1.HasAnnotation(machine.ObjectMeta, contract.LeaveHookAnnotation)
 }
 
@@ -135,20 +129,14 @@ func IsOwned(machine *clusterv1.Machine, controlPlane *controlplanev1.K0sControl
 // RecordedClusterUID returns the recorded UID of the workload cluster's kube-system namespace, or "" if there is none
 // yet.
 func RecordedClusterUID(object metav1.Object, cluster *clusterv1.Cluster) types.UID {
-	return types.UID(Recorded(object, cluster, contract.ClusterUIDAnnotation))
+	return types.UID(Identity(object, cluster).Storage)
 }
 
-// Recorded returns the value stored in an annotation of the control plane or the recovery Secret. It returns "" if the
-// value was recorded for a different Cluster, as in a copied manifest.
-func Recorded(object metav1.Object, cluster *clusterv1.Cluster, annotation string) string {
-	value, found := strings.CutPrefix(object.GetAnnotations()[annotation], FormatRecord(cluster, ""))
-	if !found {
-		return ""
+// Identity returns the record on a control plane. If there is none, or it is from the manifest of another Cluster, the
+// result only identifies the Cluster.
+func Identity(controlPlane metav1.Object, cluster *clusterv1.Cluster) identity.Record {
+	if annotated := identity.Annotated(controlPlane); annotated.Describes(cluster) {
+		return annotated
 	}
-	return value
-}
-
-// FormatRecord returns the annotation value from which [Recorded] reads value.
-func FormatRecord(cluster *clusterv1.Cluster, value string) string {
-	return contract.ClusterHash(client.ObjectKeyFromObject(cluster)) + "/" + value
+	return identity.For(cluster)
 }

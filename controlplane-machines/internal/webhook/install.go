@@ -12,7 +12,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
@@ -68,5 +68,5 @@ func pinnedBinaryWarning(before, after controlplanev1.K0sControlPlaneSpec) admis
 // be corrected, for example if they contradict the Cluster.
 func hasNeverRun(controlPlane *controlplanev1.K0sControlPlane) bool {
 	return ptr.Deref(controlPlane.Status.Replicas, 1) == 0 && !controlPlane.Initialized() &&
-		controlPlane.Annotations[contract.ClusterUIDAnnotation] == ""
+		identity.Format().Check(controlPlane) == nil && !identity.Annotated(controlPlane).Initialized()
 }

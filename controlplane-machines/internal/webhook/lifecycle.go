@@ -14,12 +14,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
+	"github.com/k0smotron/k0smotron/shared/identity"
 )
 
 // ValidateDelete rejects the deletion of a control plane that a Cluster still needs. When a namespace is deleted, the
@@ -74,7 +74,7 @@ func (c ControlPlane) checkUnused(
 // keepManagedMetadata copies the metadata that controllers have set, so that replacing an object with its manifest
 // changes nothing.
 func keepManagedMetadata(controlPlane, old *controlplanev1.K0sControlPlane) {
-	for _, key := range append(desired.RecordAnnotations(), records.ControlPlane.Key, clusterconfig.Record.Key) {
+	for _, key := range []string{identity.Annotation, records.ControlPlane.Key, clusterconfig.Record.Key} {
 		if value, found := old.Annotations[key]; found {
 			metav1.SetMetaDataAnnotation(&controlPlane.ObjectMeta, key, value)
 		}

@@ -15,6 +15,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -65,7 +66,7 @@ func TestAdmission_ReplaceWithManifestChangesNothing(t *testing.T) {
 	manifest := o.DeepCopy()
 	env.Change(t, o, func() {
 		annotations := o.GetAnnotations()
-		annotations[contract.ClusterUIDAnnotation] = "a/b"
+		annotations[identity.Annotation] = identity.Record{Storage: "uid"}.String()
 		o.SetAnnotations(annotations)
 		o.SetLabels(contract.ClusterLabels("tiger"))
 		o.SetFinalizers([]string{controlplanev1.ControlPlaneFinalizer})

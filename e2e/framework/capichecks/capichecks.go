@@ -94,7 +94,7 @@ func finalizers(controlPlane string) map[string]func(types.NamespacedName) []str
 		"LabMachine": always(infrav1.MachineFinalizer),
 		"Secret": func(secret types.NamespacedName) []string {
 			if strings.HasSuffix(secret.Name, "-k0s-recovery") {
-				return []string{"k0smotron.io/recovery"}
+				return []string{"k0smotron.io/data"}
 			}
 			return nil
 		},

@@ -1,9 +1,9 @@
 ---
 apiVersion: v1
+data:
+  cluster-uid: cluster
 kind: ConfigMap
 metadata:
-  annotations:
-    k0smotron.io/cluster-uid: cluster
   finalizers:
   - k0smotron.io/data
   labels:

@@ -216,7 +216,7 @@ func (s *Snapshot) Member(ordinal int) *state.Member {
 // derive updates the fields of the State that repeat the content of other fields.
 func (s *Snapshot) derive() {
 	var err error
-	s.Identity, err = desired.RecordedIdentity(contract.ClusterHash(s.ClusterKey()), s.ControlPlane, s.IdentitySecret)
+	s.Identity, err = desired.RecordedIdentity(s.ClusterMeta(), s.ControlPlane, s.IdentitySecret)
 	require.NoError(s.t, err)
 	if deployment := s.K0s.Deployment; deployment != nil {
 		s.K0s.Revision, err = desired.ReadRevision(s.Secret(desired.RevisionName(deployment.Spec.Template.Spec)))

@@ -25,6 +25,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -58,7 +59,7 @@ func (s *Snapshot) execute(action plan.Action) {
 	case plan.Initialize:
 		endpoint := &s.ControlPlane.Spec.ControlPlaneEndpoint
 		endpoint.Host, endpoint.Port = a.Identity.Endpoint.Host, a.Identity.Endpoint.Port
-		s.ControlPlane.Annotations[contract.IdentityAnnotation] = a.Identity.String()
+		s.ControlPlane.Annotations[identity.Annotation] = a.Identity.String()
 	case plan.ApplyClusterConfig:
 		s.ControlPlane.Annotations[clusterconfig.Record.Key] = clusterconfig.Record.Encode(
 			clusterconfig.Applied{Desired: a.Hash, Live: s.Probe.ConfigHash})

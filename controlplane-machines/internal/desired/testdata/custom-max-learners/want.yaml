@@ -149,7 +149,7 @@ kind: Machine
 metadata:
   annotations:
     k0smotron.io/controller: '{"v":1,"inputsHash":"1-aa12679041bfa0968f9e180ad9abfc4579445818f58c8e9d07323419ac78b305"}'
-    k0smotron.io/origin: zoo/tiger/
+    k0smotron.io/identity: '{"v":1,"cluster":"0e779a0e","namespace":"zoo"}'
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:
     cluster.x-k8s.io/cluster-name: tiger

@@ -181,7 +181,7 @@ metadata:
   annotations:
     example.org/note: hello
     k0smotron.io/controller: '{"v":1,"inputsHash":"1-a8d23704491d7e98c1d0eda460e085e1bd568ba9cb7a89c45ad5d546c063e6b1"}'
-    k0smotron.io/origin: zoo/tiger/
+    k0smotron.io/identity: '{"v":1,"cluster":"0e779a0e","namespace":"zoo"}'
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:
     cluster.x-k8s.io/cluster-name: tiger

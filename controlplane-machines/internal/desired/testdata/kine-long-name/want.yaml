@@ -66,7 +66,7 @@ kind: Machine
 metadata:
   annotations:
     k0smotron.io/controller: '{"v":1,"inputsHash":"1-9a42b835cc275bff6a98f268842caf1435de8c9afc7130e38618a84683ac5cb8"}'
-    k0smotron.io/origin: zoo/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit/
+    k0smotron.io/identity: '{"v":1,"cluster":"3451e779","namespace":"zoo"}'
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:
     cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit

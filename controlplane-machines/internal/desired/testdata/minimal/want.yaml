@@ -150,7 +150,7 @@ kind: Machine
 metadata:
   annotations:
     k0smotron.io/controller: '{"v":1,"inputsHash":"1-1501d4944f56ceb5bda63444d9ac94095ee6d6118539fa95eeca0de1fcbf7d64"}'
-    k0smotron.io/origin: zoo/tiger/
+    k0smotron.io/identity: '{"v":1,"cluster":"0e779a0e","namespace":"zoo"}'
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:
     cluster.x-k8s.io/cluster-name: tiger
