@@ -82,6 +82,7 @@ nav:
     - hosted/density.md
     - hosted/remote-host.md
     - hosted/backup.md
+    - hosted/backup-jobs.md
     - hosted/copies.md
     - hosted/certificates.md
     - hosted/isolation.md

@@ -124,6 +124,10 @@ type ControlPlaneSettings struct {
 	// +optional
 	Backup BackupSpec `json:"backup,omitempty,omitzero"`
 
+	// jobs configures the resources, placement and metadata of backup, check and restore pods. Changing it causes no rollout.
+	// +optional
+	Jobs JobsSpec `json:"jobs,omitempty,omitzero"`
+
 	// k0sConfig is a k0s ClusterConfig (apiVersion k0s.k0sproject.io/v1beta1). The provider fills in addresses, ports,
 	// storage and the Cluster's network ranges, and rejects values that conflict with them. Changes to node-local fields
 	// trigger a rollout; changes to cluster-wide fields are applied to the running cluster.

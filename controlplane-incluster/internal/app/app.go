@@ -147,6 +147,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	reconciler.Management, reconciler.Hosts = mgr.GetClient(), remote.NewPool(direct, controller.WatchedOnHost())
 	reconciler.Hosts.MaxWorkers = max(1, o.Manager.Concurrency(controller.Kind).MaxConcurrentReconciles*2/3)
 	reconciler.MetricsClientsFile, reconciler.RecordQuorum = o.MetricsClientsFile, probes.RecordQuorum
+	reconciler.EtcdStatus = probes.EtcdStatus
 	admission := webhook.ControlPlane{
 		Namespace:          os.Getenv(envPodNamespace),
 		AllowUnsafePatches: o.AllowUnsafePatches,

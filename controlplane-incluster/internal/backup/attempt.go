@@ -8,7 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 )
@@ -26,7 +26,7 @@ type attempt struct {
 func attempts(s *state.State) []attempt {
 	var all []attempt
 	for _, pod := range s.Backup.Pods {
-		if s.K0s.Deployment != nil && jobOf(&pod).Name == s.Names().BackupJob(moveJobID(s)) {
+		if s.K0s.Deployment != nil && jobOf(&pod).Name == MoveJobName(s) {
 			all = append(all, attemptOf(&pod))
 		}
 	}
@@ -46,19 +46,15 @@ func attemptOf(pod *corev1.Pod) attempt {
 			func(c corev1.Container) bool { return c.Name == name })
 	}
 	result := attempt{}
-	if exit := succeeded[desired.ContainerSnapshot]; exit != nil && !unfinished(desired.ContainerUpload) {
+	if exit := succeeded[jobs.ContainerSnapshot]; exit != nil && !unfinished(jobs.ContainerUpload) {
 		var err error
 		if result.snapshot, err = snapshots.InfoFormat().Decode(exit.Message); err != nil {
 			return attempt{failure: err.Error()}
 		}
 	}
 	result.verified = result.snapshot.Name != "" &&
-		succeeded[desired.ContainerVerify] != nil && !unfinished(desired.ContainerMarkVerified)
-	// Sidecars are killed after another container fails, so their exit codes must not hide that failure.
-	steps := pod.DeepCopy()
-	steps.Status.InitContainerStatuses = slices.DeleteFunc(steps.Status.InitContainerStatuses,
-		func(status corev1.ContainerStatus) bool { return isSidecar(pod, status) })
-	problem := cmp.Or(state.PodProblem(steps), state.PodProblem(pod))
+		succeeded[jobs.ContainerVerify] != nil && !unfinished(jobs.ContainerMarkVerified)
+	problem := podProblem(pod)
 	if !result.verified && pod.DeletionTimestamp.IsZero() && (problem != "" || pod.Status.Phase == corev1.PodFailed) {
 		result.failure = "the backup pod " + cmp.Or(problem, "failed")
 	}
@@ -67,6 +63,9 @@ func attemptOf(pod *corev1.Pod) attempt {
 
 // lastFailure returns a message suffix for the failure of the latest attempt, or "".
 func lastFailure(s *state.State) string {
+	if problem := startProblem(s.Backup.MoveJob, s.Backup.JobWarning); problem != "" {
+		return ": " + problem
+	}
 	if all := attempts(s); len(all) > 0 && all[len(all)-1].failure != "" {
 		return ": " + all[len(all)-1].failure
 	}

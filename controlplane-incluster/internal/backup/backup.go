@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 )
@@ -21,14 +21,12 @@ const backedUp = controlplanev1.BackedUpCondition
 
 // Plan adds the control plane controller's steps for a move. See [Decide] for all other backups.
 func Plan(s *state.State, p *plan.Plan) {
+	deleteLingeringJobs(s, p, backedUp, s.Backup.Pods, s.ReadyToMove())
 	settings := s.ControlPlane.Spec.Backup
 	if settings.Name() == "" || !s.Initialized() || len(p.EtcdStatefulSets) == 0 || !revisionStable(s, p) {
 		return
 	}
-	planMove(s, p, desired.Backup{
-		Names: s.Names(), Settings: settings, Identity: s.Identity, Image: s.Provider.Image, Env: s.Provider.Env,
-		K0s: p.Deployment.Spec.Template, Etcd: p.EtcdStatefulSets[0].Spec.Template,
-	})
+	planMove(s, p)
 }
 
 // revisionStable reports whether all pods run the desired revision. One ready pod is enough, so that an unschedulable
@@ -66,7 +64,7 @@ func jobFailed(job *batchv1.Job) bool {
 // lastInitContainerSucceeded ignores sidecars, whose exit codes are arbitrary.
 func lastInitContainerSucceeded(pod *corev1.Pod) bool {
 	for _, status := range slices.Backward(pod.Status.InitContainerStatuses) {
-		if exit := status.State.Terminated; exit != nil && !isSidecar(pod, status) {
+		if exit := status.State.Terminated; exit != nil && !jobs.IsSidecar(pod, status.Name) {
 			return exit.ExitCode == 0
 		}
 	}
@@ -75,10 +73,4 @@ func lastInitContainerSucceeded(pod *corev1.Pod) bool {
 
 func jobOf(pod *corev1.Pod) *batchv1.Job {
 	return &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Labels[batchv1.JobNameLabel]}}
-}
-
-func isSidecar(pod *corev1.Pod, status corev1.ContainerStatus) bool {
-	return slices.ContainsFunc(pod.Spec.InitContainers, func(c corev1.Container) bool {
-		return c.Name == status.Name && c.RestartPolicy != nil
-	})
 }

@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
 )
@@ -68,7 +69,7 @@ func (d *decider) stalled() bool {
 	for _, pod := range d.Pods {
 		for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 			exit := status.State.Terminated
-			if !isSidecar(&pod, status) && (status.State.Running != nil || exit != nil && exit.FinishedAt.After(limit)) {
+			if !jobs.IsSidecar(&pod, status.Name) && (status.State.Running != nil || exit != nil && exit.FinishedAt.After(limit)) {
 				return false
 			}
 		}

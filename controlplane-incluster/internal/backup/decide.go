@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -129,8 +130,8 @@ func locationProblem(b *state.Backups) string {
 		return "PersistentVolumeClaim " + claim + " is being deleted; set spec.backup to another location"
 	case secret != "" && secretProblem(b.Hosted, secret, b.Credentials) != "":
 		return secretProblem(b.Hosted, secret, b.Credentials)
-	case secret != "" && len(b.Credentials.Data[desired.KeyEncryption]) == 0:
-		return "Secret " + secret + " has no " + desired.KeyEncryption + "; add the key of any existing snapshots, or a new one"
+	case secret != "" && len(b.Credentials.Data[jobs.KeyEncryption]) == 0:
+		return "Secret " + secret + " has no " + jobs.KeyEncryption + "; add the key of any existing snapshots, or a new one"
 	}
 	return ""
 }
@@ -193,9 +194,9 @@ func (d *decider) startNext() {
 	if d.settings.Name() == "" || locationProblem(d.Backups) != "" || !d.Hosted.Initialized() || d.Hosted.IsMoveSource() {
 		return
 	}
-	run, timeout := d.nextBackup(), desired.BackupTimeout
+	run, timeout := d.nextBackup(), jobs.BackupTimeout
 	if run.Backup == "" {
-		if timeout = desired.CheckTimeout; !c.CheckDue(checkInterval(d.settings), d.Now) {
+		if timeout = jobs.CheckTimeout; !c.CheckDue(checkInterval(d.settings), d.Now) {
 			return
 		}
 	}
@@ -214,7 +215,7 @@ func (d *decider) inputs(run catalog.Run) string {
 	if run.Backup == "" {
 		return hash(d.Catalog.Check.Fingerprint, d.Hosted.ControlPlane.Generation)
 	}
-	return hash(d.Catalog.Check.Fingerprint, desired.Retention(d.settings), servingRevision(d.Hosted).Name)
+	return hash(d.Catalog.Check.Fingerprint, jobs.Retention(d.settings), servingRevision(d.Hosted).Name, settingsHash(d.Hosted))
 }
 
 // servingRevision returns the Secret of the revision that the oldest ready pod runs, because a newer revision may be
@@ -271,21 +272,17 @@ func (d *decider) endRun(cause string) {
 
 func (d *decider) ensureJob() error {
 	s, run := d.Hosted, d.Catalog.Run
-	spec := desired.Backup{
-		Names: d.Names, Settings: d.settings, Identity: s.Identity, Image: s.Provider.Image,
-		Env: s.Provider.Env,
-	}
 	switch {
 	case d.Job != nil:
 	case run.Backup == "":
-		d.CreateJob, d.Cause = spec.CheckJob(run.ID, s.ControlPlane.Spec.PodSettings), "checking the backup location"
+		d.CreateJob, d.Cause = checkJob(s, run.ID), "checking the backup location"
 	default:
 		deployment, err := desired.Deployment(d.Names, 1, servingRevision(s))
 		if err != nil {
 			return err
 		}
-		spec.K0s, spec.Etcd = deployment.Spec.Template, s.MembersWhere(isServing)[0].StatefulSet.Spec.Template
-		d.CreateJob, d.Cause = spec.Job(run.ID), "running K0smotronBackup "+run.Backup
+		k0s, member := deployment.Spec.Template, s.MembersWhere(isServing)[0].StatefulSet.Spec.Template
+		d.CreateJob, d.Cause = backupJob(s, run.ID, k0s, member), "running K0smotronBackup "+run.Backup
 	}
 	return nil
 }

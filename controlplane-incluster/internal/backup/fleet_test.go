@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
@@ -159,7 +160,7 @@ func (f *fleet) runJob(c *simulatedCluster) {
 	default:
 		file := snapshots.Name(f.now, 7)
 		c.stored = append(c.stored, snapshots.Listed{File: file})
-		exit(desired.ContainerSnapshot, snapshots.InfoFormat().Encode(snapshots.Info{Name: c.Stored.Destination.Dir + "/" + file}))
+		exit(jobs.ContainerSnapshot, snapshots.InfoFormat().Encode(snapshots.Info{Name: c.Stored.Destination.Dir + "/" + file}))
 		exit(name, "")
 	}
 }

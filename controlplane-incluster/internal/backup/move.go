@@ -12,7 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
@@ -26,22 +26,25 @@ import (
 // The volumes at the source lose their finalizer and are marked, so that no later control plane starts from them.
 
 // planMove takes the final snapshot once no API server can write anymore.
-func planMove(s *state.State, p *plan.Plan, spec desired.Backup) {
+func planMove(s *state.State, p *plan.Plan) {
 	deployment := s.K0s.Deployment
 	stopped := deployment != nil && *deployment.Spec.Replicas == 0 && len(s.K0s.Pods) == 0
 	if !s.IsMoveSource() || s.ReadyToMove() || !stopped || !s.EtcdAvailable() {
 		return
 	}
 	p.Requeue(time.Minute) // Jobs are not watched.
-	job := spec.Job(moveJobID(s))
-	job.Spec.TTLSecondsAfterFinished = new(int32(300)) // A failed Job is recreated after it expires.
+	job := backupJob(s, moveJobID(s), p.Deployment.Spec.Template, p.EtcdStatefulSets[0].Spec.Template)
+	job.Annotations = map[string]string{jobs.InputsAnnotation: settingsHash(s)}
+	job.Spec.TTLSecondsAfterFinished = new(int32(jobs.RetryDelay.Seconds())) // A failed Job is recreated after it expires.
 	for _, a := range slices.Backward(attempts(s)) {
 		if a.verified {
 			unblockMove(s, p, a.snapshot.Name)
 			return
 		}
 	}
-	if !deleteInterruptedJob(p, backedUp, job.Name, s.Backup.Pods) && bucketSecretsProblem(s) == "" {
+	if live := s.Backup.MoveJob; live != nil && live.Annotations[jobs.InputsAnnotation] != settingsHash(s) {
+		p.Delete(backedUp, live, settingsChanged)
+	} else if !deleteInterruptedJob(p, backedUp, job.Name, s.Backup.Pods) && bucketSecretsProblem(s) == "" {
 		p.AddWithEvent(
 			backedUp,
 			plan.Because("taking the final snapshot for a move"),
@@ -49,6 +52,9 @@ func planMove(s *state.State, p *plan.Plan, spec desired.Backup) {
 		)
 	}
 }
+
+// MoveJobName returns the name of the Job that takes the final snapshot. It requires the Deployment.
+func MoveJobName(s *state.State) string { return s.Names().BackupJob(moveJobID(s)) }
 
 // moveJobID ensures that a move does not use the snapshot of a canceled move or a previous location. It requires the
 // Deployment.

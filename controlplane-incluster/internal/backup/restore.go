@@ -10,11 +10,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
-	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -114,6 +114,7 @@ func PlanRestore(s *state.State, p *plan.Plan, spec desired.Etcd) {
 		finishRequest(s, p, etcdIsHealthy)
 	}
 	for _, m := range s.Etcd.Members {
+		deleteLingeringJobs(s, p, etcdHealthy, restorePods(s, m), m.Volume.State != state.VolumeRestoring)
 		if m.Volume.State == state.VolumeRestoring && !active.isFor(m) {
 			deleteCanceledTarget(s, p, m)
 		}
@@ -123,7 +124,7 @@ func PlanRestore(s *state.State, p *plan.Plan, spec desired.Etcd) {
 func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) {
 	cause := plan.Because("restoring snapshot " + r.From.Snapshot)
 	if r.Target == nil {
-		claim := spec.EtcdClaim(state.NextOrdinal(s.Etcd.Members))
+		claim := r.newClaim(s, spec)
 		claim.Annotations = state.Volume{Snapshot: r.From.Snapshot}.Annotations(state.VolumeRestoring)
 		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: claim, Unowned: true})
 		return
@@ -136,7 +137,7 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 		p.Add(etcdHealthy, plan.PatchMetadata{
 			Object: s.ControlPlane, SetAnnotations: map[string]string{contract.RecoverFromAnnotation: name},
 		})
-	case job != nil && job.Status.Succeeded > 0:
+	case job != nil && job.Status.Succeeded > 0 || slices.ContainsFunc(r.pods(s), jobs.Succeeded):
 		next := state.VolumeSurvivor
 		if s.IsNew() {
 			next = state.VolumeActive
@@ -152,11 +153,12 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 			plan.PatchMetadata{Object: volume.Claim, SetAnnotations: volume.Annotations(next)},
 		)
 	case deleteInterruptedJob(p, etcdHealthy, r.JobName(s), s.Backup.RestorePods):
+	case job != nil && job.Annotations[jobs.InputsAnnotation] != r.inputs(s):
+		p.Delete(etcdHealthy, job, settingsChanged)
+	case slices.ContainsFunc(restorePods(s, r.Target), jobs.Active):
+		r.deleteOtherJobs(s, p)
 	case job == nil && !othersRunning && bucketSecretsProblem(s) == "":
-		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: spec.RestoreJob(s.Provider, desired.Restore{
-			Ordinal: r.Target.Ordinal, Claim: volume.Claim.UID, From: r.From, Storage: s.Identity.Storage, Now: s.Now,
-			History: historyLocation(s),
-		})})
+		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: r.job(s, spec)})
 	}
 }
 
@@ -195,27 +197,10 @@ func deleteCanceledTarget(s *state.State, p *plan.Plan, m *state.Member) {
 // restorePods returns the restore pods that mount the volume of m, which may be nil.
 func restorePods(s *state.State, m *state.Member) []corev1.Pod {
 	return slices.DeleteFunc(slices.Clone(s.Backup.RestorePods), func(pod corev1.Pod) bool {
-		return m == nil || !slices.ContainsFunc(pod.Spec.Volumes, func(volume corev1.Volume) bool {
+		return m == nil || m.Volume.Claim == nil || !slices.ContainsFunc(pod.Spec.Volumes, func(volume corev1.Volume) bool {
 			return volume.PersistentVolumeClaim != nil && volume.PersistentVolumeClaim.ClaimName == m.Volume.Claim.Name
 		})
 	})
-}
-
-// Condition reports the progress of the restore.
-func (r *Restore) Condition(s *state.State) conditions.Result {
-	pods, job := restorePods(s, r.Target), s.Backup.RestoreJob
-	if problem := bucketSecretsProblem(s); problem != "" {
-		return conditions.False(controlplanev1.RestoringReason, "Cannot restore snapshot "+r.From.Snapshot+": "+problem)
-	}
-	if jobFailed(job) {
-		cause := cmp.Or(state.PodProblems(pods), ": Job "+job.Name+" failed")
-		return conditions.False(controlplanev1.RestoringReason, "Cannot restore snapshot "+r.From.Snapshot+cause+
-			"; specify another snapshot, or wait for the automatic retry")
-	}
-	return conditions.False(
-		controlplanev1.RestoringReason,
-		"Restoring snapshot "+r.From.Snapshot+state.PodProblems(pods, s.Etcd.Pods),
-	)
 }
 
 // StartsWithData reports whether a new control plane starts from a snapshot or from volumes that predate it.

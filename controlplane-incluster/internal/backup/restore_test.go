@@ -72,7 +72,7 @@ func TestPlanRestore_DeletesOnlyInterruptedJob(t *testing.T) {
 	} {
 		s, p := restoring(), plan.New()
 		job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Name: backup.ActiveRestore(s).JobName(s)}}
-		s.Backup.RestoreJob, s.Backup.RestorePods = job, []corev1.Pod{{
+		s.Backup.RestoreJob, s.Backup.RestorePods = plannedJob(t, s), []corev1.Pod{{
 			ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{batchv1.JobNameLabel: job.Name}},
 			Status: corev1.PodStatus{
 				Phase: tc.phase, Conditions: []corev1.PodCondition{{Type: corev1.PodReadyToStartContainers, Status: tc.sandbox}},

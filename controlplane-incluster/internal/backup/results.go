@@ -7,9 +7,8 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
@@ -37,6 +36,9 @@ func (d *decider) collectResult() bool {
 	case jobFailed(d.Job) || d.Job != nil && d.Job.Status.Succeeded > 0:
 		d.recordFailure(last.snapshot, cmp.Or(run.Problem, "Job "+d.Job.Name+" finished without a result"))
 		*run = catalog.Run{} // The Job is retained for its logs until its TTL expires.
+	case slices.ContainsFunc(d.Pods, jobs.Lingers):
+		d.recordFailure(last.snapshot, cmp.Or(run.Problem, "the Job finished without a result"))
+		d.abortRun("it failed, and an injected container keeps its pod running")
 	case !d.Now.Before(run.Deadline.Time): // The Job's own deadline does not apply while it is suspended.
 		d.recordFailure(last.snapshot, cmp.Or(run.Problem, "the Job did not finish within "+run.Deadline.Sub(run.Started.Time).String()))
 		d.abortRun("it did not finish in time")
@@ -55,15 +57,10 @@ func (d *decider) jobProblem() string {
 			return limits.Line(failure)
 		}
 	}
-	switch {
-	case d.Job == nil || jobFailed(d.Job):
+	if d.Job == nil || jobFailed(d.Job) {
 		return d.Catalog.Run.Problem
-	case ptr.Deref(d.Job.Spec.Suspend, false):
-		return "Job " + d.Job.Name + " is suspended; resume or delete it"
-	case d.JobWarning != "":
-		return limits.Line("Job " + d.Job.Name + " cannot create its pod: " + d.JobWarning)
 	}
-	return ""
+	return startProblem(d.Job, d.JobWarning)
 }
 
 func listingOf(pod *corev1.Pod) (listing []snapshots.Listed, ok bool) {
@@ -86,7 +83,7 @@ func (d *decider) recordFailure(snapshot snapshots.Info, failure string) {
 func (d *decider) recordVerified(snapshot snapshots.Info) {
 	d.Events = append(d.Events,
 		plan.Eventf(plan.BackupVerified, "Verified snapshot %s of K0smotronBackup %s", snapshot.Name, d.Catalog.Run.Backup))
-	for _, name := range d.Catalog.RecordVerified(snapshot, desired.Retention(d.settings)) {
+	for _, name := range d.Catalog.RecordVerified(snapshot, jobs.Retention(d.settings)) {
 		d.Events = append(d.Events,
 			plan.Eventf(plan.SnapshotExpired, "Deleted snapshot %s: it exceeded spec.backup.keep and keepDays", name))
 	}

@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/schedule"
@@ -21,7 +21,7 @@ const backupKind = "K0smotronBackup"
 // newReport uses an empty catalog until the backup controller has observed the location in the spec.
 func newReport(s *state.State) *catalog.Report {
 	settings := s.ControlPlane.Spec.Backup
-	r := &catalog.Report{Now: s.Now, Kind: backupKind, Timeout: desired.BackupTimeout, CheckInterval: checkInterval(settings)}
+	r := &catalog.Report{Now: s.Now, Kind: backupKind, Timeout: jobs.BackupTimeout, CheckInterval: checkInterval(settings)}
 	if s.Cluster != nil {
 		r.Blocker, r.Paused, r.Stopped = blocker(s), len(s.Cluster.PauseCauses) > 0, s.ScaledToZero()
 	}

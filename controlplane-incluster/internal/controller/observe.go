@@ -83,7 +83,8 @@ func (r *Reconciler) readOwner(ctx context.Context, s *state.State, capi *cluste
 func (r *Reconciler) readChildren(ctx context.Context, s *state.State, capi *clusterAdapter) error {
 	// Each function may depend on the results of the earlier ones.
 	for _, read := range []func(context.Context, *state.State) error{
-		capi.readWorkers, r.readIdentity, r.readRestoreRequests, r.readCertificates, r.readService, r.readDatastore, r.readK0s,
+		capi.readWorkers, r.readIdentity, r.readRestoreRequests, r.readCertificates, r.readService, r.readDatastore,
+		r.readK0s, r.readBackups,
 		r.readSettings, r.readNetworkPolicies,
 		r.readMonitoring,
 		r.readDatabaseOwner, r.readAllVolumes, r.readHostCopies,

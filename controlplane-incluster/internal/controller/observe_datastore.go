@@ -36,7 +36,7 @@ func (r *Reconciler) readDatastore(ctx context.Context, s *state.State) (err err
 		if err := r.readEtcd(ctx, s); err != nil {
 			return err
 		}
-		return errors.Join(r.readCanary(ctx, s), r.readRestore(ctx, s), r.readBackups(ctx, s))
+		return errors.Join(r.readCanary(ctx, s), r.readRestore(ctx, s))
 	}
 	s.DatastoreSecret, err = find[corev1.Secret](ctx, named(s, required.SecretName), r.Client, r.Live)
 	return err
@@ -68,6 +68,10 @@ func (r *Reconciler) readDatabaseOwner(ctx context.Context, s *state.State) erro
 }
 
 func (r *Reconciler) readEtcd(ctx context.Context, s *state.State) error {
+	if r.EtcdStatus != nil {
+		_, usage := r.EtcdStatus(client.ObjectKeyFromObject(s.ControlPlane))
+		s.Backup.DatabaseSize = usage.File
+	}
 	sets := &appsv1.StatefulSetList{}
 	err := listByRole(ctx, r.Client, s, desired.RoleEtcd, sets)
 	if err == nil && len(sets.Items) == 0 {
@@ -170,7 +174,7 @@ func (r *Reconciler) readCanary(ctx context.Context, s *state.State) (err error)
 }
 
 func (r *Reconciler) readRestore(ctx context.Context, s *state.State) (err error) {
-	if s.AnyMember(func(m *state.Member) bool { return m.Volume.State == state.VolumeRestoring }) {
+	if s.AnyMember(func(m *state.Member) bool { return m.Volume.Snapshot != "" }) {
 		if s.Backup.RestorePods, err = listPods(ctx, r.Client, s, desired.RoleRestore); err != nil {
 			return err
 		}
@@ -243,6 +247,9 @@ func (r *Reconciler) readRestoreRequests(ctx context.Context, s *state.State) (e
 func (r *Reconciler) readBackups(ctx context.Context, s *state.State) (err error) {
 	if s.IsMoveSource() {
 		s.Backup.Pods, err = listPods(ctx, r.Client, s, desired.RoleBackup)
+	}
+	if err == nil && s.IsMoveSource() && s.K0s.Deployment != nil {
+		s.Backup.MoveJob, err = find[batchv1.Job](ctx, named(s, backup.MoveJobName(s)), r.Live)
 	}
 	return err
 }

@@ -25,6 +25,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -70,6 +71,8 @@ type Reconciler struct {
 	MetricsClientsFile string
 	// RecordQuorum receives the etcd member counts of each reconcile. It is optional.
 	RecordQuorum func(controlPlane client.ObjectKey, votes quorum.Votes)
+	// EtcdStatus returns the last probed database usage, which determines the resources of backups. It is optional.
+	EtcdStatus func(controlPlane client.ObjectKey) (quorum.Votes, etcd.Usage)
 
 	// Hosts and Management, the client of Applier, are only needed for spec.remoteHostCluster.
 	Hosts      *remote.Pool

@@ -11,12 +11,14 @@ import (
 	"strings"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -40,17 +42,27 @@ type LogReader interface {
 func (r *Reconciler) diagnoseStuckPods(ctx context.Context, s *state.State) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	for _, pods := range [][]corev1.Pod{s.K0s.Pods, s.Etcd.Pods, s.Etcd.CanaryPods} {
+	for _, pods := range [][]corev1.Pod{s.K0s.Pods, s.Etcd.Pods, s.Etcd.CanaryPods, s.Backup.RestorePods, s.Backup.Pods} {
 		for i := range pods {
 			pods[i].Status.Message = cmp.Or(r.diagnose(ctx, s, &pods[i]), pods[i].Status.Message)
 		}
 	}
+	s.Backup.JobWarning = r.jobWarning(ctx, s, cmp.Or(s.Backup.RestoreJob, s.Backup.MoveJob))
 	for _, m := range s.Etcd.Members {
 		if set := m.StatefulSet; set != nil && set.Status.ObservedGeneration > 0 && set.Status.Replicas == 0 {
 			poll(s, stuckAfter)
 			s.Etcd.PodWarning = cmp.Or(r.warning(ctx, set), s.Etcd.PodWarning)
 		}
 	}
+}
+
+// jobWarning explains why a Job, which may be nil, has never had a pod. It returns "" otherwise.
+func (r *Reconciler) jobWarning(ctx context.Context, s *state.State, job *batchv1.Job) string {
+	if job == nil || job.Status.Active+job.Status.Succeeded+job.Status.Failed > 0 ||
+		s.Now.Sub(job.CreationTimestamp.Time) < stuckAfter {
+		return ""
+	}
+	return r.warning(ctx, job)
 }
 
 // diagnose explains why a pod is waiting for its volumes, or why k0s is waiting for a component. It returns "" otherwise.
@@ -62,6 +74,9 @@ func (r *Reconciler) diagnose(ctx context.Context, s *state.State, pod *corev1.P
 		elapsed := s.Now.Sub(since.Time)
 		poll(s, max(stuckAfter, elapsed/2)) // Back off for pods that have been stuck for a long time.
 		return elapsed >= stuckAfter
+	}
+	if problem := jobs.InitProblem(pod, s.Now); problem != "" || !jobs.Active(*pod) {
+		return problem
 	}
 	sandbox := state.PodCondition(pod, corev1.PodReadyToStartContainers)
 	if sandbox.Status == corev1.ConditionFalse && pod.DeletionTimestamp.IsZero() && stuck(sandbox.LastTransitionTime) {

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
@@ -127,18 +128,18 @@ func TestGolden(t *testing.T) {
 				set.Annotations = nil // They duplicate the pod template.
 				all = append(all, etcd.Service(), etcd.PeerService(), set)
 				if spec.Backup.Name() != "" {
-					backup := desired.Backup{
+					builder := jobs.Builder{
 						Names:    in.names(),
-						Settings: spec.Backup,
+						Settings: spec.Jobs,
 						Image:    provider.Image,
 						K0s:      deployment.Spec.Template,
 						Etcd:     set.Spec.Template,
 					}
 					all = append(
 						all,
-						backup.Job("backup"),
-						backup.CheckJob("check", spec.PodSettings),
-						etcd.RestoreJob(provider, desired.Restore{
+						builder.Backup(jobs.Backup{ID: "backup", Settings: spec.Backup, Dir: "dir", Prefix: "/tiger"}),
+						builder.Check("check", spec.Backup.SnapshotLocation, "dir"),
+						jobs.New(etcd, provider, spec.Jobs).Restore(jobs.Restore{
 							From: spec.RestoreFrom, History: spec.Backup.SnapshotLocation, Now: testenv.Now,
 						}),
 					)
@@ -179,16 +180,18 @@ func TestPods_HaveRequestsAndLimits(t *testing.T) {
 	etcd := desired.Etcd{Names: in.names(), Settings: spec.Storage.Etcd}
 	set, _, err := etcd.StatefulSet(provider, desired.EtcdMember{})
 	require.NoError(t, err)
-	backup := desired.Backup{Names: in.names(), Settings: spec.Backup, K0s: revision.Template, Etcd: set.Spec.Template}
+	builder := jobs.Builder{Names: in.names(), Settings: spec.Jobs, K0s: revision.Template, Etcd: set.Spec.Template}
 	for _, pod := range []corev1.PodTemplateSpec{
-		revision.Template, set.Spec.Template, backup.Job("").Spec.Template,
-		backup.CheckJob("", spec.PodSettings).Spec.Template,
-		etcd.RestoreJob(provider, desired.Restore{From: spec.RestoreFrom}).Spec.Template,
+		revision.Template, set.Spec.Template,
+		builder.Backup(jobs.Backup{ID: "", Settings: spec.Backup, Dir: "dir", Prefix: "/tiger"}).Spec.Template,
+		builder.Check("", spec.Backup.SnapshotLocation, "dir").Spec.Template,
+		jobs.New(etcd, provider, spec.Jobs).Restore(jobs.Restore{From: spec.RestoreFrom}).Spec.Template,
 	} {
 		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 			assert.Contains(t, container.Resources.Requests, corev1.ResourceCPU, container.Name)
 			assert.Contains(t, container.Resources.Requests, corev1.ResourceMemory, container.Name)
-			assert.Len(t, container.Resources.Limits, 2, container.Name)
+			assert.Contains(t, container.Resources.Limits, corev1.ResourceCPU, container.Name)
+			assert.Contains(t, container.Resources.Limits, corev1.ResourceMemory, container.Name)
 		}
 	}
 }

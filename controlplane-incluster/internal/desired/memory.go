@@ -4,7 +4,6 @@ package desired
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -37,17 +36,6 @@ func setGCDefaults(container *corev1.Container) {
 	for _, variable := range gcEnv(*container) {
 		if _, general, _ := strings.Cut(variable.Name, "_"); !isSet(user, general) {
 			container.Env = withDefault(container.Env, variable.Name, variable.Value)
-		}
-	}
-}
-
-// setRequests replaces the requests of a container, and updates the defaults that were derived from them.
-func setRequests(container *corev1.Container, requests corev1.ResourceList) {
-	before := gcEnv(*container)
-	container.Resources = corev1.ResourceRequirements{Requests: requests, Limits: container.Resources.Limits}
-	for i, after := range gcEnv(*container) {
-		if at := slices.Index(container.Env, before[i]); at >= 0 {
-			container.Env[at] = after
 		}
 	}
 }

@@ -64,9 +64,3 @@ func TestGCDefaults_FollowEtcdResources(t *testing.T) {
 	setGCDefaults(&etcd)
 	assert.Equal(t, "GOGC=100 GOMEMLIMIT=768MiB", gcSummary(etcd))
 }
-
-func TestGCDefaults_FollowSmallerRequestsOfBackups(t *testing.T) {
-	t.Parallel()
-	serving := k0sContainerFor(t, "resources: {limits: {memory: 4Gi}}")
-	assert.Equal(t, "GOGC=25 API_GOGC=50 API_GOMEMLIMIT=2458MiB", gcSummary(asNativeSidecar(serving)))
-}

@@ -3,16 +3,13 @@
 package desired
 
 import (
-	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
-	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
 // placement adapts the scheduling rules that the k0s and etcd pods share to the pods of one role. Applied literally, a
@@ -109,43 +106,4 @@ func repelsOwnPods(template corev1.PodTemplateSpec) bool {
 				placement{labels: template.Labels}.selects(term.LabelSelector, RoleControlPlane)
 		},
 	)
-}
-
-// inheritPodSettings gives a Job's pod the metadata, placement and pull secrets of the etcd pods and the proxy settings of
-// the k0s pods, including patched ones.
-func (e Etcd) inheritPodSettings(job *corev1.PodTemplateSpec, provider Provider) {
-	k0s := K0s{Names: e.Names}
-	k0s.Settings.PodSettings = e.Pods
-	inheritProxy(&job.Spec, e.Names, containerOf(k0s.template(provider, k0sconfig.Config{}).Spec.Containers, ContainerK0s))
-	serving := e.template(provider, 0)
-	job.Labels, job.Annotations = labels.Merge(
-		serving.Labels,
-		job.Labels,
-	), labels.Merge(
-		serving.Annotations,
-		job.Annotations,
-	)
-	delete(job.Annotations, stored.Inputs.Key)
-	pod, from := &job.Spec, serving.Spec.DeepCopy()
-	pod.Affinity = placement{Role(job.Labels[contract.RoleLabel]), serving.Labels}.affinity(from.Affinity)
-	pod.NodeSelector, pod.Tolerations, pod.TopologySpreadConstraints = from.NodeSelector, from.Tolerations, nil
-	pod.PriorityClassName, pod.RuntimeClassName = from.PriorityClassName, from.RuntimeClassName
-	pod.SchedulerName, pod.ImagePullSecrets = from.SchedulerName, from.ImagePullSecrets
-	pod.DNSPolicy, pod.DNSConfig, pod.HostAliases = from.DNSPolicy, from.DNSConfig, from.HostAliases
-}
-
-// inheritBackupSettings completes a backup pod that was derived from the k0s pod and also runs etcd.
-func inheritBackupSettings(job *corev1.PodTemplateSpec, names Names, k0s, etcd corev1.PodTemplateSpec) {
-	// Drop labels that only the k0s pods have: the user's own Service for the API server might select them.
-	shared := maps.Clone(k0s.Labels)
-	maps.DeleteFunc(shared, func(key, value string) bool { return etcd.Labels[key] != value })
-	job.Labels = labels.Merge(shared, job.Labels)
-	pod := &job.Spec
-	pod.Affinity, pod.TopologySpreadConstraints = placement{RoleBackup, k0s.Labels}.affinity(k0s.Spec.Affinity), nil
-	for _, secret := range etcd.Spec.ImagePullSecrets {
-		if !slices.Contains(pod.ImagePullSecrets, secret) {
-			pod.ImagePullSecrets = append(pod.ImagePullSecrets, secret)
-		}
-	}
-	inheritProxy(pod, names, containerOf(k0s.Spec.Containers, ContainerK0s))
 }

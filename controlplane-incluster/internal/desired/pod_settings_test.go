@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -31,18 +32,18 @@ func allPods(t *testing.T, spec string, env ...corev1.EnvVar) map[string]corev1.
 	etcd := desired.Etcd{Names: tiger, Pods: settings.PodSettings}
 	set, _, err := etcd.StatefulSet(installation, desired.EtcdMember{})
 	require.NoError(t, err)
-	backup := desired.Backup{
+	builder := jobs.Builder{
 		Names:    tiger,
-		Settings: settings.Backup,
-		Env:      env,
+		Settings: settings.Jobs,
 		K0s:      revision.Template,
 		Etcd:     set.Spec.Template,
 	}
 	from := controlplanev1.RestoreSpec{SnapshotLocation: settings.Backup.SnapshotLocation}
 	return map[string]corev1.PodTemplateSpec{
 		"k0s": revision.Template, "etcd": set.Spec.Template, "canary": etcd.Canary(set, nil).Spec.Template,
-		"backup": backup.Job("a").Spec.Template, "check": backup.CheckJob("a", settings.PodSettings).Spec.Template,
-		"restore": etcd.RestoreJob(installation, desired.Restore{From: from}).Spec.Template,
+		"backup":  builder.Backup(jobs.Backup{ID: "a", Settings: settings.Backup, Dir: "dir", Prefix: "/tiger"}).Spec.Template,
+		"check":   builder.Check("a", settings.Backup.SnapshotLocation, "dir").Spec.Template,
+		"restore": jobs.New(etcd, installation, settings.Jobs).Restore(jobs.Restore{From: from}).Spec.Template,
 	}
 }
 

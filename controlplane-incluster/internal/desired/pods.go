@@ -174,3 +174,12 @@ func resources(cpu, memory string) corev1.ResourceList {
 		corev1.ResourceCPU: resource.MustParse(cpu), corev1.ResourceMemory: resource.MustParse(memory),
 	}
 }
+
+func containerOf(containers []corev1.Container, name string) corev1.Container {
+	for i := range containers {
+		if containers[i].Name == name {
+			return *containers[i].DeepCopy()
+		}
+	}
+	return corev1.Container{Name: name}
+}

@@ -14,6 +14,13 @@ import (
 // etcdVolumeSize is the default volume size. It results in a 2 GiB quota, the same as in kubeadm clusters.
 const etcdVolumeSize = "5Gi"
 
+// EtcdClaim returns a member's PVC, so that a restore can populate it before the StatefulSet starts.
+func (e Etcd) EtcdClaim(ordinal int) *corev1.PersistentVolumeClaim {
+	claim := e.claim(nil)
+	claim.Namespace, claim.Name = e.Names.Namespace, e.Names.EtcdClaim(ordinal)
+	return &claim
+}
+
 // claim returns the volume claim template. The template is immutable, so an existing StatefulSet keeps its size and class.
 func (e Etcd) claim(live *appsv1.StatefulSet) corev1.PersistentVolumeClaim {
 	size := e.Settings.Persistence.Size

@@ -150,3 +150,8 @@ const walSize = 512 << 20
 func Quota(volume resource.Quantity) int64 {
 	return min(volume.Value()/5*2, (volume.Value()-walSize)/2, MaxQuota)
 }
+
+// VolumeFor returns a volume size whose quota leaves room for a database of size bytes to grow.
+func VolumeFor(size int64) *resource.Quantity {
+	return resource.NewQuantity((3*min(size, MaxQuota)>>30+2)<<30, resource.BinarySI)
+}

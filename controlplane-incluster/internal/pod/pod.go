@@ -29,6 +29,7 @@ func commands() sidecar.Commands {
 		"check-data": checkDataCommand, "claim-prefix": claimPrefixCommand, "unpack-components": unpackCommand,
 		"snapshot": snapshotCommand, "verify": verifyCommand, "remove": removeCommand, "install-data": installDataCommand,
 		snapshots.CommandList: listCommand, snapshots.CommandCheckLatest: checkLatestCommand,
+		"prepare-verify": prepareVerifyCommand,
 	}
 }
 

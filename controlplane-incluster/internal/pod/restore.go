@@ -4,19 +4,21 @@ package pod
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/spf13/pflag"
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
 func removeCommand(flags *pflag.FlagSet) func(context.Context) error {
@@ -25,44 +27,70 @@ func removeCommand(flags *pflag.FlagSet) func(context.Context) error {
 }
 
 func installDataCommand(flags *pflag.FlagSet) func(context.Context) error {
-	from := flags.String("from", "", "Directory with the restored data.")
-	to := flags.String("to", "", "Data directory of etcd, which does not exist yet.")
-	storage := flags.String("storage", "", "Required UID of the kube-system namespace; empty accepts any UID.")
-	snapshot := flags.String("snapshot", "", "Name of the source snapshot.")
-	return func(context.Context) error {
-		return RestoredData{From: *from, To: *to, Storage: *storage, Snapshot: *snapshot}.Install()
-	}
+	r := RestoredData{}
+	flags.StringVar(&r.Staging, "staging", "", "Directory that contains the restored data directory.")
+	flags.StringVar(&r.To, "to", "", "Data directory of etcd, which does not exist yet.")
+	flags.StringVar(&r.Storage, "storage", "", "Required UID of the kube-system namespace; empty accepts any UID.")
+	flags.StringVar(&r.Snapshot, "snapshot", "", "Name of the source snapshot.")
+	flags.Int64Var(&r.Quota, "quota", 0, "Quota of etcd on this volume, in bytes.")
+	return func(context.Context) error { return r.Install() }
+}
+
+// origin records the snapshot from which a volume was restored.
+type origin struct {
+	Snapshot string `json:"snapshot"`
+}
+
+// originFormat describes the file next to the data directory.
+func originFormat() record.Format[origin] {
+	return record.Format[origin]{Key: "restored-from.json", Version: 1}
 }
 
 // RestoredData is an etcd data directory that etcdutl has restored to a staging location.
 type RestoredData struct {
-	// From is the staging directory. To is the etcd data directory.
-	From, To string
+	// To is the etcd data directory. Staging contains a directory with the same name, and any downloaded snapshot.
+	Staging, To string
 	// Storage is the storage ID that the data must have. If it is empty, any cluster's data is accepted.
 	Storage string
 	// Snapshot is the name of the source snapshot.
 	Snapshot string
+	// Quota is the size in bytes above which etcd would reject all writes.
+	Quota int64
 }
 
 // Install moves the data to the etcd data directory. It rejects another cluster's data, which would make the kubelets stop
 // all workloads. It is idempotent and never overwrites an existing data directory.
 func (r RestoredData) Install() error {
-	name := r.To + "-from"
-	_, statErr := os.Stat(r.To)
-	//nolint:gosec // The path comes from the pod template.
-	if installed, err := os.ReadFile(name); err == nil && string(installed) == r.Snapshot && statErr == nil {
-		return os.RemoveAll(r.From)
+	marker := filepath.Join(filepath.Dir(r.To), originFormat().Key)
+	if _, err := os.Stat(r.To); !errors.Is(err, fs.ErrNotExist) {
+		text, readErr := os.ReadFile(marker) //nolint:gosec // The path comes from the pod template.
+		installed, decodeErr := originFormat().Decode(string(text))
+		if err == nil && readErr == nil && installed.Snapshot == r.Snapshot {
+			return os.RemoveAll(r.Staging)
+		}
+		return cmp.Or(decodeErr,
+			errors.New("the volume already contains other data; delete its PersistentVolumeClaim to restart the restore"))
 	}
-	if !errors.Is(statErr, fs.ErrNotExist) {
-		return errors.New("the volume already contains other data; delete its PersistentVolumeClaim to restart the restore")
-	}
-	if err := checkCluster(filepath.Join(r.From, "member", "snap", "db"), r.Storage); err != nil {
+	from := filepath.Join(r.Staging, filepath.Base(r.To))
+	database := filepath.Join(from, "member", "snap", "db")
+	if err := cmp.Or(checkCluster(database, r.Storage), viewKeys(database, r.checkSize)); err != nil {
 		return err
 	}
-	if err := errors.Join(os.WriteFile(name, []byte(r.Snapshot), modeFile), os.Rename(r.From, r.To)); err != nil {
+	text := originFormat().Encode(origin{Snapshot: r.Snapshot})
+	if err := errors.Join(os.WriteFile(marker, []byte(text), modeFile), os.Rename(from, r.To)); err != nil {
 		return fmt.Errorf("installing the restored data: %w", err)
 	}
-	return syncDir(filepath.Dir(r.To))
+	return errors.Join(os.RemoveAll(r.Staging), syncDir(filepath.Dir(r.To)))
+}
+
+// checkSize rejects data that would exceed the quota even after defragmentation. The API server could not start.
+func (r RestoredData) checkSize(keys *bbolt.Bucket) error {
+	size := keys.Tx().Size()
+	if size <= r.Quota || int64(keys.Stats().LeafInuse) <= r.Quota {
+		return nil
+	}
+	return fmt.Errorf("the snapshot has %d MiB, but the volume allows a database of %d MiB; set "+
+		"spec.storage.etcd.persistence.size to at least %s", size>>20, r.Quota>>20, etcd.VolumeFor(size))
 }
 
 var (
@@ -74,17 +102,8 @@ var (
 // checkCluster checks that an etcd database has a kube-system namespace with the UID storage. The scan is usually short,
 // because that namespace is one of the first keys written.
 func checkCluster(path, storage string) error {
-	database, err := bbolt.Open(path, modeFile, &bbolt.Options{ReadOnly: true, Timeout: time.Minute})
-	if err != nil {
-		return fmt.Errorf("opening the database: %w", err)
-	}
-	defer func() { _ = database.Close() }()
 	namespaces := 0
-	err = database.View(func(tx *bbolt.Tx) error {
-		keys := tx.Bucket([]byte("key"))
-		if keys == nil {
-			return nil
-		}
+	err := viewKeys(path, func(keys *bbolt.Bucket) error {
 		return keys.ForEach(func(_, value []byte) error {
 			pair := mvccpb.KeyValue{}
 			if err := pair.Unmarshal(value); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/etcds"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
 func TestSnapshot_WritesRecordAndMetadata(t *testing.T) {
@@ -68,33 +69,41 @@ func TestSnapshot_WritesRecordAndMetadata(t *testing.T) {
 	stored, err := member.Client.Get(t.Context(), snapshots.RecordKey)
 	require.NoError(t, err)
 	assert.EqualValues(t, 1, stored.Kvs[0].Version, "an unchanged record must not be rewritten")
-	record := snapshots.Record{}
-	require.NoError(t, json.Unmarshal(stored.Kvs[0].Value, &record))
-	assert.Equal(t, "uid", record.Storage)
-	assert.Len(t, record.Pairs, 3)
-	assert.NotContains(t, record.Pairs, pki.EtcdCA)
+	saved := snapshots.Record{}
+	require.NoError(t, json.Unmarshal(stored.Kvs[0].Value, &saved))
+	assert.Equal(t, "uid", saved.Storage)
+	assert.Len(t, saved.Pairs, 3)
+	assert.NotContains(t, saved.Pairs, pki.EtcdCA)
 }
 
 func TestInstall_AcceptsOnlyOwnClusterData(t *testing.T) {
 	t.Parallel()
 	member := etcds.StartSingle(t, 32<<20)
 	dir := t.TempDir()
+	quota := int64(1 << 20)
 	restore := func(storage string) error {
-		from := filepath.Join(dir, "restoring")
+		from := filepath.Join(dir, "restoring", "data")
 		require.NoError(t, os.MkdirAll(filepath.Join(from, "member", "snap"), 0o700))
 		stream, err := member.Client.Snapshot(t.Context())
 		require.NoError(t, err)
 		content, err := io.ReadAll(stream)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(from, "member", "snap", "db"), content, 0o600))
-		return pod.RestoredData{From: from, To: filepath.Join(dir, "data"), Storage: storage, Snapshot: "lion/1.db"}.Install()
+		return pod.RestoredData{
+			Staging: filepath.Dir(from), To: filepath.Join(dir, "data"), Storage: storage, Snapshot: "lion/1.db", Quota: quota,
+		}.Install()
 	}
 	require.ErrorContains(t, restore(""), "contains no Kubernetes cluster")
 	_, err := member.Client.Put(t.Context(), "/lion/namespaces/kube-system", "..uid-of-lion..")
 	require.NoError(t, err)
 	require.ErrorContains(t, restore("uid-of-tiger"), "belongs to another cluster")
+	_, err = member.Client.Put(t.Context(), "/lion/secrets/a", string(make([]byte, quota)))
+	require.NoError(t, err)
+	require.ErrorContains(t, restore("uid-of-lion"), "persistence.size to at least 2Gi")
 	assert.NoDirExists(t, filepath.Join(dir, "data"))
+	quota *= 2
 	require.NoError(t, restore("uid-of-lion"))
+	assert.NoDirExists(t, filepath.Join(dir, "restoring"))
 	assert.FileExists(t, filepath.Join(dir, "data", "member", "snap", "db"))
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "data")))
 	require.NoError(t, restore(""), "a new cluster accepts any snapshot")
@@ -102,6 +111,9 @@ func TestInstall_AcceptsOnlyOwnClusterData(t *testing.T) {
 	require.NoError(t, os.WriteFile(since, nil, 0o600))
 	require.NoError(t, restore(""), "the install must be idempotent")
 	assert.FileExists(t, since)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "data-from"), []byte("lion/2.db"), 0o600))
+	marker := filepath.Join(dir, "restored-from.json")
+	require.NoError(t, os.WriteFile(marker, []byte(`{"v":2,"snapshot":"lion/1.db"}`), 0o600))
+	require.ErrorIs(t, restore(""), record.ErrNewer)
+	require.NoError(t, os.WriteFile(marker, []byte(`{"v":1,"snapshot":"lion/2.db"}`), 0o600))
 	require.ErrorContains(t, restore(""), "already contains other data")
 }

@@ -7,17 +7,20 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
+	"path/filepath"
 	"slices"
-	"strings"
+	"strconv"
 	"time"
 
 	"github.com/spf13/pflag"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/metadata"
+	"k8s.io/klog/v2"
 	"k8s.io/utils/clock"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
@@ -31,14 +34,13 @@ const (
 	verifyTimeout = 15 * time.Minute
 	// readyPollInterval is the interval between readiness checks of the API server.
 	readyPollInterval = 500 * time.Millisecond
-	// pageSize is the number of objects per list request.
-	pageSize = 500
 )
 
 func verifyCommand(flags *pflag.FlagSet) func(context.Context) error {
 	v := Verifier{}
 	flags.StringVar(&v.Endpoint, "endpoint", "", "Client URL of the restored etcd.")
 	flags.StringVar(&v.Certificates, "certificates", "", "Directory with the etcd certificates.")
+	flags.StringVar(&v.Prefix, "prefix", "", "Key prefix of the cluster in etcd.")
 	port := flags.Int("api-port", 0, "Port of the API server that was started from the snapshot.")
 	pkiDir := flags.String("pki", "", "Directory with the cluster CA.")
 	storage := flags.String("storage", "", "File with the storage ID.")
@@ -64,6 +66,8 @@ func verifyCommand(flags *pflag.FlagSet) func(context.Context) error {
 type Verifier struct {
 	// Endpoint is the client URL of the restored etcd. Certificates is the directory with its certificates.
 	Endpoint, Certificates string
+	// Prefix is the key prefix of the cluster in etcd.
+	Prefix string
 	// Admin is a kubeconfig for the temporary API server.
 	Admin []byte
 	// Health checks the readiness and storage ID of that API server.
@@ -72,6 +76,8 @@ type Verifier struct {
 	Work, Volume string
 	// Retention selects the verified snapshots to retain.
 	Retention snapshots.Retention
+
+	stored inventory
 }
 
 // Check returns an error if the snapshot is incomplete or unreadable. Otherwise it marks the snapshot as verified and
@@ -82,7 +88,8 @@ func (v *Verifier) Check(ctx context.Context) error {
 		return err
 	}
 	for _, check := range []func(context.Context) error{
-		v.waitForAPIServer, func(ctx context.Context) error { return v.compareKeyCount(ctx, info) }, v.readAll,
+		v.waitForAPIServer, func(ctx context.Context) error { return v.compareKeyCount(ctx, info) },
+		func(context.Context) error { return v.listStored(info) }, v.readAll,
 	} {
 		if err := check(ctx); err != nil {
 			return err
@@ -133,6 +140,16 @@ func (v *Verifier) compareKeyCount(ctx context.Context, info snapshots.Info) err
 	return err
 }
 
+// listStored reads the keys that the API server must return from the snapshot file.
+func (v *Verifier) listStored(info snapshots.Info) (err error) {
+	v.stored, err = readInventory(filepath.Join(v.Work, fileSnapshot), v.Prefix)
+	v.stored.revision = max(v.stored.revision, info.Revision) // Compaction can remove the latest deletions.
+	if err == nil && len(v.stored.keys) == 0 {
+		return fmt.Errorf("the snapshot has no objects with the key prefix %s", v.Prefix)
+	}
+	return err
+}
+
 // readAll reads every object through the API server.
 func (v *Verifier) readAll(ctx context.Context) error {
 	config, err := kubeconfig.RESTConfig(v.Admin)
@@ -148,47 +165,64 @@ func (v *Verifier) readAll(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("connecting to the API server: %w", err)
 	}
-	kinds, err := discoverer.ServerPreferredResources()
+	lists, err := discoverer.ServerPreferredResources()
 	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) { // Aggregated API servers do not run here.
 		return fmt.Errorf("discovering API resources: %w", err)
 	}
-	for _, list := range kinds {
-		if err := readGroup(ctx, reader, list); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func readGroup(ctx context.Context, reader metadata.Interface, list *metav1.APIResourceList) error {
-	group, err := schema.ParseGroupVersion(list.GroupVersion)
+	kinds, err := discovery.GroupVersionResources(
+		discovery.FilteredBy(discovery.SupportsAllVerbs{Verbs: []string{"list"}}, lists))
 	if err != nil {
-		return fmt.Errorf("parsing the discovered API version: %w", err)
+		return fmt.Errorf("parsing the discovered API versions: %w", err)
 	}
-	for _, kind := range list.APIResources {
-		if !slices.Contains(kind.Verbs, "list") {
-			continue
-		}
-		if err := readKind(ctx, reader, group.WithResource(kind.Name)); err != nil {
-			return fmt.Errorf("the API server cannot read all %s of the snapshot: %w", kind.Name, err)
+	for _, kind := range v.prepareKinds(ctx, reader, slices.Collect(maps.Keys(kinds))) {
+		if err := v.readKind(ctx, reader, kind); err != nil {
+			return fmt.Errorf("the API server cannot read all %s of the snapshot: %w", kind.GroupResource(), err)
 		}
 	}
 	return nil
 }
 
-// readKind lists all objects of a resource. It skips resources that need an aggregated API server or a conversion webhook.
-func readKind(ctx context.Context, reader metadata.Interface, kind schema.GroupVersionResource) error {
-	options := metav1.ListOptions{Limit: pageSize}
-	for {
-		list, err := reader.Resource(kind).List(ctx, options)
-		if apierrors.IsServiceUnavailable(err) || err != nil && strings.Contains(err.Error(), "conversion webhook") {
-			return nil
+// prepareKinds disables the conversion webhooks, which do not run here, and returns the resources to read. Custom
+// resources come last, when the API server has observed the change. Those without objects would only cost memory.
+func (v *Verifier) prepareKinds(
+	ctx context.Context, client metadata.Interface, kinds []schema.GroupVersionResource,
+) []schema.GroupVersionResource {
+	const noConversion = `{"spec": {"conversion": {"strategy": "None", "webhook": null}}}`
+	crds := client.Resource(
+		schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"})
+	var builtIn, custom []schema.GroupVersionResource
+	for _, kind := range kinds {
+		switch name := kind.GroupResource(); {
+		case !v.stored.isCustom(name):
+			builtIn = append(builtIn, kind)
+		case len(v.stored.keysOf(name)) > 0:
+			_, err := crds.Patch(ctx, name.String(), types.MergePatchType, []byte(noConversion), metav1.PatchOptions{})
+			if err != nil { // This only matters if the objects need a conversion, and reading them then fails.
+				klog.FromContext(ctx).Info("Failed to disable conversion", "crd", name.String(), "err", err.Error())
+			}
+			custom = append(custom, kind)
 		}
+	}
+	return append(builtIn, custom...)
+}
+
+// readKind lists the objects of a resource at the revision of the snapshot, and checks that none is missing.
+func (v *Verifier) readKind(ctx context.Context, reader metadata.Interface, kind schema.GroupVersionResource) error {
+	unread, options := v.stored.keysOf(kind.GroupResource()), metav1.ListOptions{}
+	if len(unread) > 0 { // Some resources are not stored in this etcd.
+		options.ResourceVersion = strconv.FormatInt(v.stored.revision, 10)
+		options.ResourceVersionMatch = metav1.ResourceVersionMatchExact
+	}
+	for more := true; more; more = options.Continue != "" {
+		options.Limit = v.stored.pageLimit(unread)
+		list, err := reader.Resource(kind).List(ctx, options)
 		if err != nil {
 			return err
 		}
-		if options.Continue = list.Continue; options.Continue == "" {
-			return nil
-		}
+		unread, options = unread[min(len(unread), len(list.Items)):], metav1.ListOptions{Continue: list.Continue}
 	}
+	if len(unread) > 0 {
+		return fmt.Errorf("%d stored objects were not returned", len(unread))
+	}
+	return nil
 }

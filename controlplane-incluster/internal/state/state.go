@@ -142,6 +142,12 @@ type Backup struct {
 	RestoreRequests []controlplanev1.K0smotronRestore
 	RestoreJob      *batchv1.Job
 	RestorePods     []corev1.Pod
+	// MoveJob takes the final snapshot of a move.
+	MoveJob *batchv1.Job
+	// JobWarning explains why the Job of a restore or a move has no pod.
+	JobWarning string
+	// DatabaseSize is the last probed size of the etcd database in bytes, or 0.
+	DatabaseSize int64
 	// Record is read from etcd if a new control plane starts with existing data. RecordErr is set if that failed.
 	Record    *snapshots.Record
 	RecordErr error

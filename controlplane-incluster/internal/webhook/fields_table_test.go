@@ -6,6 +6,7 @@ package webhook_test
 const (
 	k0sPods  = "k0s backup"
 	etcdPods = "etcd canary backup restore"
+	jobPods  = "backup check restore"
 	egress   = "k0s policies"
 	allPods  = "k0s etcd canary backup check restore"
 )
@@ -178,7 +179,7 @@ var fieldCases = map[string]fieldCase{
 	},
 	"storage.etcd.resources": {
 		spec:    "storage: {etcd: {resources: {limits: {memory: @}}}}",
-		invalid: "-1Mi", first: "41Gi", second: "42Gi", objects: etcdPods,
+		invalid: "-1Mi", first: "41Gi", second: "42Gi", objects: "etcd canary backup",
 	},
 	"storage.etcd.persistence.storageClass": {
 		spec: "storage: {etcd: {persistence: {storageClass: @}}}", invalid: "Fast", objects: "etcd claim",
@@ -253,13 +254,22 @@ var fieldCases = map[string]fieldCase{
 	"manifests.secret":    {spec: "manifests: [{name: a, secret: {secretName: @}}]", invalid: "A", objects: "manifests"},
 	"manifests.configMap": {spec: "manifests: [{name: a, configMap: {name: @}}]", invalid: `""`, objects: "manifests"},
 	"manifests.persistentVolumeClaim": {
-		spec: "manifests: [{name: a, persistentVolumeClaim: {claimName: @}}]", invalid: "A", objects: k0sPods + " manifests",
+		spec: "manifests: [{name: a, persistentVolumeClaim: {claimName: @}}]", invalid: "A", objects: "k0s manifests",
+	},
+
+	"jobs.podMetadata":       {spec: "jobs: {podMetadata: {labels: {a: @}}}", invalid: "a b", objects: jobPods},
+	"jobs.nodeSelector":      {spec: "jobs: {nodeSelector: {a: @}}", invalid: "a b", objects: jobPods},
+	"jobs.tolerations":       {spec: "jobs: {tolerations: [{key: @, operator: Exists}]}", invalid: "a b", objects: jobPods},
+	"jobs.priorityClassName": {spec: "jobs: {priorityClassName: @}", invalid: "A", objects: jobPods},
+	"jobs.resources": {
+		spec:    "jobs: {resources: {requests: {memory: 1Gi}, limits: {memory: @}}}",
+		invalid: "1Mi", first: "41Gi", second: "42Gi", objects: jobPods,
 	},
 
 	"podMetadata":       {spec: "podMetadata: {labels: {a: @}}", invalid: "a b", objects: allPods},
 	"nodeSelector":      {spec: "nodeSelector: {a: @}", invalid: "a b", objects: allPods},
 	"tolerations":       {spec: "tolerations: [{key: @, operator: Exists}]", invalid: "a b", objects: allPods},
-	"priorityClassName": {spec: "priorityClassName: @", invalid: "A", objects: allPods},
+	"priorityClassName": {spec: "priorityClassName: @", invalid: "A", objects: "k0s etcd canary"},
 	"imagePullSecrets":  {spec: "imagePullSecrets: [{name: @}]", invalid: "A", objects: allPods},
 	"serviceAccount":    {spec: "serviceAccount: @", invalid: "A", objects: "k0s etcd canary"},
 	"affinity": {

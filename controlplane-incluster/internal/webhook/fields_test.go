@@ -24,6 +24,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
@@ -180,13 +181,15 @@ func generate(t *testing.T, names desired.Names, spec controlplanev1.K0smotronCo
 	require.NoError(t, err)
 	set.Annotations = nil // They duplicate the pod template.
 	canary := etcd.Canary(set, nil)
-	backup := desired.Backup{
-		Names: names, Settings: spec.Backup, Image: provider.Image, K0s: deployment.Spec.Template, Etcd: set.Spec.Template,
+	builder := jobs.Builder{
+		Names: names, Settings: spec.Jobs, Image: provider.Image, K0s: deployment.Spec.Template, Etcd: set.Spec.Template,
 	}
 	documents := map[string]any{"k0s.yaml": config.NodeLocal, "ClusterConfig": config.ClusterWide}
 	for name, generated := range map[string]client.Object{
-		"etcd": set, "claim": etcd.EtcdClaim(0), "backup": backup.Job("a"), "check": backup.CheckJob("b", spec.PodSettings),
-		"restore": etcd.RestoreJob(provider, desired.Restore{From: spec.RestoreFrom, Now: testenv.Now}),
+		"etcd": set, "claim": etcd.EtcdClaim(0),
+		"backup":  builder.Backup(jobs.Backup{ID: "a", Settings: spec.Backup, Dir: "dir", Prefix: "/tiger"}),
+		"check":   builder.Check("b", spec.Backup.SnapshotLocation, "dir"),
+		"restore": jobs.New(etcd, provider, spec.Jobs).Restore(jobs.Restore{From: spec.RestoreFrom, Now: testenv.Now}),
 	} {
 		require.NoError(t, applier.Validate(t.Context(), generated))
 		documents[name] = generated

@@ -82,7 +82,7 @@ func (c ControlPlane) checkSettings(
 		return nil, append(errs, field.Invalid(specPath("patches"), field.OmitValueType{}, err.Error()))
 	}
 	if len(errs) == 0 {
-		errs = c.validateGenerated(ctx, names, spec, draft)
+		errs = append(c.validateGenerated(ctx, names, spec, draft), c.validateJobs(ctx, names, spec.Jobs)...)
 	}
 	return slices.Concat(warnings, draft.Warnings, strategyWarning(spec, draft.K0s.Spec.Strategy)), errs
 }
@@ -142,7 +142,7 @@ func validateMetadata(spec controlplanev1.K0smotronControlPlaneSpec) field.Error
 		}
 		return errs
 	}
-	return slices.Concat(check("podMetadata", spec.PodMetadata),
+	return slices.Concat(check("podMetadata", spec.PodMetadata), check("jobs.podMetadata", spec.Jobs.PodMetadata),
 		check("kubeconfigSecretMetadata", spec.KubeconfigSecretMetadata),
 		check("ingress", clusterv1.ObjectMeta{Annotations: spec.Ingress.Annotations}),
 		check("service", clusterv1.ObjectMeta{Annotations: spec.Service.Annotations}))

@@ -18,6 +18,11 @@ WithoutRestart:
     - storage: {etcd: {autoDeletePVCs: false}}
     - backup: {claimName: a}
     - backup: {schedule: "0 3 * * *"}
+    - jobs: {resources: {limits: {memory: 1Gi}}}
+    - jobs: {podMetadata: {labels: {a: b}}}
+    - jobs: {nodeSelector: {a: b}}
+    - jobs: {tolerations: [{key: a, operator: Exists}]}
+    - jobs: {priorityClassName: a}
     - backup: {keep: 3}
     - backup: {keepDays: 3}
     - backup: {checkIntervalSeconds: 3600}

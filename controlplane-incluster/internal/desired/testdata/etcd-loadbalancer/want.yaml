@@ -674,14 +674,23 @@ metadata:
 spec:
   activeDeadlineSeconds: 3600
   backoffLimit: 1
+  podFailurePolicy:
+    rules:
+    - action: Ignore
+      onPodConditions:
+      - status: "True"
+        type: DisruptionTarget
   template:
     metadata:
       annotations:
-        k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+        karpenter.sh/do-not-disrupt: "true"
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: backup
     spec:
+      affinity:
+        podAffinity: {}
       automountServiceAccountToken: false
       containers:
       - args:
@@ -707,8 +716,8 @@ spec:
             cpu: "1"
             memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -720,11 +729,11 @@ spec:
           runAsUser: 65532
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
-        - mountPath: /snapshots
-          name: snapshots
         - mountPath: /credentials
           name: credentials
           readOnly: true
+        - mountPath: /snapshots
+          name: snapshots
         - mountPath: /scratch
           name: scratch
       enableServiceLinks: false
@@ -784,10 +793,10 @@ spec:
         - --certificates=/etc/etcd/pki
         - --pki=/files/pki
         - --storage=/identity/storage
-        - --prefix=/tiger
         - --volume=/snapshots
-        - --dir=zoo/tiger/8855c61196
         - --work=/scratch
+        - --prefix=/tiger
+        - --dir=dir
         - --report=/dev/termination-log
         command:
         - /manager
@@ -797,10 +806,10 @@ spec:
         resources:
           limits:
             cpu: "1"
-            memory: 128Mi
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -846,8 +855,8 @@ spec:
             cpu: "1"
             memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -859,11 +868,11 @@ spec:
           runAsUser: 65532
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
-        - mountPath: /snapshots
-          name: snapshots
         - mountPath: /credentials
           name: credentials
           readOnly: true
+        - mountPath: /snapshots
+          name: snapshots
         - mountPath: /scratch
           name: scratch
       - args:
@@ -876,9 +885,12 @@ spec:
         image: quay.io/coreos/etcd:v3.6.14
         name: restore
         resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -939,8 +951,11 @@ spec:
         image: quay.io/coreos/etcd:v3.6.14
         name: etcd
         resources:
+          limits:
+            ephemeral-storage: 1920Mi
           requests:
-            cpu: 10m
+            cpu: 50m
+            ephemeral-storage: 640Mi
             memory: 64Mi
         restartPolicy: Always
         securityContext:
@@ -959,6 +974,38 @@ spec:
         - mountPath: /etc/etcd/pki
           name: certificates
           readOnly: true
+      - args:
+        - --certificates=/etc/etcd/pki
+        - --prefix=/tiger
+        - --config=/var/lib/k0s/k0s.yaml
+        command:
+        - /manager
+        - prepare-verify
+        image: registry.example.org/manager:v0.1.0
+        name: prepare-verify
+        resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
+          requests:
+            cpu: 50m
+            memory: 64Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 0
+          runAsNonRoot: false
+          runAsUser: 0
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+        - mountPath: /var/lib/k0s
+          name: data
       - args:
         - --config=/var/lib/k0s/k0s.yaml
         - --enable-dynamic-config
@@ -982,9 +1029,8 @@ spec:
         name: k0s
         resources:
           requests:
-            cpu: 200m
-            ephemeral-storage: 512Mi
-            memory: 512Mi
+            cpu: 50m
+            memory: 384Mi
         restartPolicy: Always
         securityContext:
           allowPrivilegeEscalation: false
@@ -1013,13 +1059,14 @@ spec:
       - args:
         - --endpoint=https://127.0.0.1:2379
         - --certificates=/etc/etcd/pki
-        - --api-port=6443
         - --pki=/files/pki
         - --storage=/identity/storage
-        - --work=/scratch
         - --volume=/snapshots
+        - --work=/scratch
         - --keep=7
         - --keep-days=7
+        - --prefix=/tiger
+        - --api-port=6443
         command:
         - /manager
         - verify
@@ -1028,10 +1075,10 @@ spec:
         resources:
           limits:
             cpu: "1"
-            memory: 128Mi
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1148,19 +1195,28 @@ metadata:
 spec:
   activeDeadlineSeconds: 600
   backoffLimit: 1
+  podFailurePolicy:
+    rules:
+    - action: Ignore
+      onPodConditions:
+      - status: "True"
+        type: DisruptionTarget
   template:
     metadata:
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+        karpenter.sh/do-not-disrupt: "true"
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: backup
     spec:
+      affinity: {}
       automountServiceAccountToken: false
       containers:
       - args:
         - --url=s3://backups?region=eu-central-1
         - --credentials=/credentials
-        - --volume=/snapshots
-        - --dir=zoo/tiger/8855c61196
+        - --dir=dir
         - --report=/dev/termination-log
         - --timeout=2m
         command:
@@ -1172,10 +1228,6 @@ spec:
             secretKeyRef:
               key: encryption-key
               name: backups
-        - name: GOGC
-          value: "25"
-        - name: GODEBUG
-          value: memprofilerate=0
         - name: POD_NAMESPACE
           valueFrom:
             fieldRef:
@@ -1190,8 +1242,8 @@ spec:
             cpu: "1"
             memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1203,8 +1255,6 @@ spec:
           runAsUser: 65532
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
-        - mountPath: /snapshots
-          name: snapshots
         - mountPath: /credentials
           name: credentials
           readOnly: true
@@ -1219,6 +1269,7 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: default
+      terminationGracePeriodSeconds: 1
       volumes:
       - emptyDir: {}
         name: snapshots
@@ -1239,37 +1290,44 @@ metadata:
   name: tiger-restore-2ee1c09821
   namespace: zoo
 spec:
+  activeDeadlineSeconds: 3600
   backoffLimit: 2
+  podFailurePolicy:
+    rules:
+    - action: Ignore
+      onPodConditions:
+      - status: "True"
+        type: DisruptionTarget
   template:
     metadata:
+      annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+        karpenter.sh/do-not-disrupt: "true"
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: restore
     spec:
+      affinity: {}
       automountServiceAccountToken: false
       containers:
       - args:
-        - --from=/var/lib/etcd/restoring
+        - --staging=/var/lib/etcd/restoring
         - --to=/var/lib/etcd/data
         - --storage=
         - --snapshot=lion/20261220T101500Z-48213.db
+        - --quota=0
         command:
         - /manager
         - install-data
-        env:
-        - name: GOGC
-          value: "25"
-        - name: GODEBUG
-          value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
         name: install-data
         resources:
           limits:
             cpu: "1"
-            memory: 128Mi
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1288,7 +1346,6 @@ spec:
       - args:
         - --url=s3://backups?region=eu-central-1
         - --credentials=/credentials
-        - --volume=/snapshots
         - --dir=zoo/tiger
         - --snapshot=lion/20261220T101500Z-48213.db
         - --timeout=2m
@@ -1301,6 +1358,13 @@ spec:
             secretKeyRef:
               key: encryption-key
               name: backups
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: check-latest
         resources:
@@ -1308,8 +1372,8 @@ spec:
             cpu: "1"
             memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1321,8 +1385,6 @@ spec:
           runAsUser: 65532
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
-        - mountPath: /snapshots
-          name: history-snapshots
         - mountPath: /credentials
           name: history-credentials
           readOnly: true
@@ -1331,23 +1393,15 @@ spec:
         command:
         - /manager
         - remove
-        env:
-        - name: POD_NAMESPACE
-          valueFrom:
-            fieldRef:
-              apiVersion: v1
-              fieldPath: metadata.namespace
-        - name: K0SMOTRON_NAMESPACE_HASH
-          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: remove
         resources:
           limits:
             cpu: "1"
-            memory: 128Mi
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1364,7 +1418,7 @@ spec:
       - args:
         - --url=gs://other
         - --credentials=/credentials
-        - --volume=/snapshots
+        - --volume=/var/lib/etcd/restoring/download
         - --snapshot=lion/20261220T101500Z-48213.db
         command:
         - /bucket
@@ -1382,8 +1436,8 @@ spec:
             cpu: "1"
             memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1395,14 +1449,14 @@ spec:
           runAsUser: 65532
         terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
-        - mountPath: /snapshots
-          name: snapshots
         - mountPath: /credentials
           name: credentials
           readOnly: true
+        - mountPath: /var/lib/etcd
+          name: data
       - args:
-        - /snapshots/lion/20261220T101500Z-48213.db
-        - --data-dir=/var/lib/etcd/restoring
+        - /var/lib/etcd/restoring/download/lion/20261220T101500Z-48213.db
+        - --data-dir=/var/lib/etcd/restoring/data
         - --name=tiger-etcd-0
         - --initial-cluster=tiger-etcd-0=https://tiger-etcd-0.tiger-etcd-peers.zoo.svc:2380
         - --initial-advertise-peer-urls=https://tiger-etcd-0.tiger-etcd-peers.zoo.svc:2380
@@ -1416,9 +1470,12 @@ spec:
         image: quay.io/coreos/etcd:v3.6.14
         name: restore
         resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1445,6 +1502,7 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: default
+      terminationGracePeriodSeconds: 1
       volumes:
       - emptyDir: {}
         name: snapshots
@@ -1463,7 +1521,7 @@ spec:
           defaultMode: 288
           optional: true
           secretName: backups
-  ttlSecondsAfterFinished: 600
+  ttlSecondsAfterFinished: 300
 status: {}
 ---
 apiVersion: networking.k8s.io/v1

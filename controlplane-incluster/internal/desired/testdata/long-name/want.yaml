@@ -710,28 +710,38 @@ metadata:
 spec:
   activeDeadlineSeconds: 3600
   backoffLimit: 1
+  podFailurePolicy:
+    rules:
+    - action: Ignore
+      onPodConditions:
+      - status: "True"
+        type: DisruptionTarget
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
         example.org/exempt: "true"
-        k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
+        karpenter.sh/do-not-disrupt: "true"
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         k0smotron.io/role: backup
         team: cats
     spec:
+      affinity:
+        podAffinity: {}
       automountServiceAccountToken: false
       containers:
       - args:
         - --endpoint=https://127.0.0.1:2379
         - --certificates=/etc/etcd/pki
-        - --api-port=6443
         - --pki=/files/pki
         - --storage=/identity/storage
-        - --work=/scratch
         - --volume=/snapshots
+        - --work=/scratch
         - --keep=3
         - --keep-days=7
+        - --prefix=/tiger
+        - --api-port=6443
         command:
         - /manager
         - verify
@@ -740,10 +750,10 @@ spec:
         resources:
           limits:
             cpu: "1"
-            memory: 128Mi
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -827,10 +837,10 @@ spec:
         - --certificates=/etc/etcd/pki
         - --pki=/files/pki
         - --storage=/identity/storage
-        - --prefix=/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         - --volume=/snapshots
-        - --dir=zoo/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit/8855c61196
         - --work=/scratch
+        - --prefix=/tiger
+        - --dir=dir
         - --report=/dev/termination-log
         command:
         - /manager
@@ -840,10 +850,10 @@ spec:
         resources:
           limits:
             cpu: "1"
-            memory: 128Mi
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -878,9 +888,12 @@ spec:
         image: registry.example.org/etcd:v3.6.13
         name: restore
         resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -941,8 +954,11 @@ spec:
         image: registry.example.org/etcd:v3.6.13
         name: etcd
         resources:
+          limits:
+            ephemeral-storage: 1920Mi
           requests:
-            cpu: 10m
+            cpu: 50m
+            ephemeral-storage: 640Mi
             memory: 64Mi
         restartPolicy: Always
         securityContext:
@@ -961,6 +977,38 @@ spec:
         - mountPath: /etc/etcd/pki
           name: certificates
           readOnly: true
+      - args:
+        - --certificates=/etc/etcd/pki
+        - --prefix=/tiger
+        - --config=/var/lib/k0s/k0s.yaml
+        command:
+        - /manager
+        - prepare-verify
+        image: registry.example.org/manager:v0.1.0
+        name: prepare-verify
+        resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
+          requests:
+            cpu: 50m
+            memory: 64Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 0
+          runAsNonRoot: false
+          runAsUser: 0
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+        - mountPath: /var/lib/k0s
+          name: data
       - args:
         - --config=/var/lib/k0s/k0s.yaml
         - --enable-dynamic-config
@@ -983,9 +1031,8 @@ spec:
         name: k0s
         resources:
           requests:
-            cpu: 200m
-            ephemeral-storage: 512Mi
-            memory: 512Mi
+            cpu: 50m
+            memory: 384Mi
         restartPolicy: Always
         securityContext:
           allowPrivilegeEscalation: false
@@ -1018,7 +1065,6 @@ spec:
           readOnly: true
       nodeSelector:
         pool: control-planes
-      priorityClassName: high
       restartPolicy: Never
       securityContext:
         fsGroup: 0
@@ -1063,10 +1109,8 @@ spec:
           defaultMode: 256
           optional: true
           secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-manifests
-      - name: manifest-2a21fe6d59
-        persistentVolumeClaim:
-          claimName: big
-          readOnly: true
+      - emptyDir: {}
+        name: manifest-2a21fe6d59
       - name: files
         secret:
           defaultMode: 256
@@ -1121,29 +1165,34 @@ metadata:
 spec:
   activeDeadlineSeconds: 600
   backoffLimit: 1
+  podFailurePolicy:
+    rules:
+    - action: Ignore
+      onPodConditions:
+      - status: "True"
+        type: DisruptionTarget
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
         example.org/exempt: "true"
+        karpenter.sh/do-not-disrupt: "true"
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         k0smotron.io/role: backup
         team: cats
     spec:
+      affinity: {}
       automountServiceAccountToken: false
       containers:
       - args:
-        - --dir=zoo/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit/8855c61196
+        - --dir=dir
         - --report=/dev/termination-log
         - --volume=/snapshots
         command:
         - /manager
         - list-snapshots
         env:
-        - name: GOGC
-          value: "25"
-        - name: GODEBUG
-          value: memprofilerate=0
         - name: POD_NAMESPACE
           valueFrom:
             fieldRef:
@@ -1156,10 +1205,10 @@ spec:
         resources:
           limits:
             cpu: "1"
-            memory: 128Mi
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1179,7 +1228,6 @@ spec:
       - name: login
       nodeSelector:
         pool: control-planes
-      priorityClassName: high
       restartPolicy: Never
       securityContext:
         fsGroup: 0
@@ -1190,6 +1238,7 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: default
+      terminationGracePeriodSeconds: 1
       tolerations:
       - key: control-planes
         operator: Exists
@@ -1209,40 +1258,46 @@ metadata:
   name: a-name-that-has-exactly-six-aa640d6aa1-restore-64ecafb7a9
   namespace: zoo
 spec:
+  activeDeadlineSeconds: 3600
   backoffLimit: 2
+  podFailurePolicy:
+    rules:
+    - action: Ignore
+      onPodConditions:
+      - status: "True"
+        type: DisruptionTarget
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
         example.org/exempt: "true"
+        karpenter.sh/do-not-disrupt: "true"
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         k0smotron.io/role: restore
         team: cats
     spec:
+      affinity: {}
       automountServiceAccountToken: false
       containers:
       - args:
-        - --from=/var/lib/etcd/restoring
+        - --staging=/var/lib/etcd/restoring
         - --to=/var/lib/etcd/data
         - --storage=
         - --snapshot=lion/20261220T101500Z-48213.db
+        - --quota=0
         command:
         - /manager
         - install-data
-        env:
-        - name: GOGC
-          value: "25"
-        - name: GODEBUG
-          value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
         name: install-data
         resources:
           limits:
             cpu: "1"
-            memory: 128Mi
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1267,15 +1322,23 @@ spec:
         command:
         - /manager
         - check-latest
+        env:
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: check-latest
         resources:
           limits:
             cpu: "1"
-            memory: 128Mi
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1295,23 +1358,15 @@ spec:
         command:
         - /manager
         - remove
-        env:
-        - name: POD_NAMESPACE
-          valueFrom:
-            fieldRef:
-              apiVersion: v1
-              fieldPath: metadata.namespace
-        - name: K0SMOTRON_NAMESPACE_HASH
-          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: remove
         resources:
           limits:
             cpu: "1"
-            memory: 128Mi
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1327,7 +1382,7 @@ spec:
           name: data
       - args:
         - /snapshots/lion/20261220T101500Z-48213.db
-        - --data-dir=/var/lib/etcd/restoring
+        - --data-dir=/var/lib/etcd/restoring/data
         - --name=a-name-that-has-exactly-sixty-thr-8eb06034d9-etcd-0
         - --initial-cluster=a-name-that-has-exactly-sixty-thr-8eb06034d9-etcd-0=https://a-name-that-has-exactly-sixty-thr-8eb06034d9-etcd-0.a-name-that-has-exactly-sixty-three-chara-7a995396a6-etcd-peers.zoo.svc:2380
         - --initial-advertise-peer-urls=https://a-name-that-has-exactly-sixty-thr-8eb06034d9-etcd-0.a-name-that-has-exactly-sixty-three-chara-7a995396a6-etcd-peers.zoo.svc:2380
@@ -1341,9 +1396,12 @@ spec:
         image: registry.example.org/etcd:v3.6.13
         name: restore
         resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
           requests:
-            cpu: 10m
-            memory: 32Mi
+            cpu: 50m
+            memory: 64Mi
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
@@ -1362,7 +1420,6 @@ spec:
           name: data
       nodeSelector:
         pool: control-planes
-      priorityClassName: high
       restartPolicy: Never
       securityContext:
         fsGroup: 65532
@@ -1373,6 +1430,7 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: default
+      terminationGracePeriodSeconds: 1
       tolerations:
       - key: control-planes
         operator: Exists
@@ -1383,7 +1441,7 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: data-a-name-that-has-exactly-sixty-thr-8eb06034d9-etcd-0
-  ttlSecondsAfterFinished: 600
+  ttlSecondsAfterFinished: 300
 status: {}
 ---
 apiVersion: networking.k8s.io/v1
