@@ -69,3 +69,29 @@ func (h hosted) drainSingleReplica(t *testing.T) {
 		h.waitForReplicas(t, 1)
 	})
 }
+
+// rebalance forces the member of zone c onto a second node in zone a, and then follows docs/hosted/nodes.md.
+func (h hosted) rebalance(t *testing.T) {
+	extra, healthy := h.secondary.ManagerNode, h.condition("EtcdClusterHealthy", "True")
+	h.secondary.AddDisks(t, extra, extra)
+	h.management.retry(t, "cordon", "--selector="+poolLabel)
+	h.management.retry(t, "label", "--overwrite", "node", extra, poolLabel+"=soak", corev1.LabelTopologyZone+"=zone-a")
+	defer h.management.retry(t, "label", "node", extra, poolLabel+"-")
+	withClients(t, h.Cluster, func() {
+		h.replaceMemberOn(t, h.secondary.Nodes[2])
+		h.WaitForMessage(t, healthy, `Zone "zone-a" runs 2 of 3 etcd members`, drainTimeout)
+		h.management.retry(t, "uncordon", "--selector="+poolLabel)
+		h.replaceMemberOn(t, extra)
+		require.ElementsMatch(t, h.secondary.Nodes, nodesOf(h.pods(t, "etcd")))
+		h.secondary.Kubectl(t, "wait", hostedKind, h.Name, "--timeout=5m",
+			`--for=jsonpath={.status.conditions[?(@.type=="EtcdClusterHealthy")].reason}=Healthy`)
+	})
+}
+
+func (h hosted) replaceMemberOn(t *testing.T, node string) {
+	pods := h.pods(t, "etcd")
+	require.Contains(t, nodesOf(pods), node)
+	claim := "data-" + pods[slices.Index(nodesOf(pods), node)].Name
+	h.secondary.Kubectl(t, "delete", "pvc", claim, "--timeout="+drainTimeout.String())
+	h.waitForReplicas(t, 3)
+}

@@ -60,6 +60,7 @@ func TestHosted(t *testing.T) {
 	}
 	step("DrainInTurn", h.drainInTurn)
 	step("DrainAtOnce", h.drainAtOnce)
+	step("Rebalance", h.rebalance)
 	step("Faults", func(t *testing.T) { runFaults(t, h.Cluster, h) })
 	step("DrainSingleReplica", h.drainSingleReplica)
 }
@@ -154,7 +155,7 @@ func (h hosted) backUp(t *testing.T, prefix string) {
 	framework.Eventually(t, recoveryTimeout, func() error {
 		time.Sleep(2 * time.Second)
 		err := h.CheckCondition(t, backup.With("True"))
-		if err != nil && strings.Contains(err.Error(), "Failed:") {
+		if err != nil && h.CheckCondition(t, backup.With("False")) == nil {
 			logf(t, "%v", err)
 			attempt++
 			backup = h.RequestBackup(t, fmt.Sprintf("%s-%d", prefix, attempt))
