@@ -88,6 +88,29 @@ func TestEtcd_RollsOneMemberAtATime(t *testing.T) {
 	assert.Equal(t, []string{"TransferLeadership member 0"}, steps)
 }
 
+func TestEtcd_ErasedVolume(t *testing.T) {
+	t.Parallel()
+	erased := func(count int) *states.Snapshot {
+		s := states.Available(t, members(count))
+		s.Member(count - 1).Pod.Status = corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{
+			Name: desired.ContainerEtcd,
+			LastTerminationState: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
+				ExitCode: 1, Message: "open /var/lib/etcd/data/member/checked/ca.crt: no such file or directory",
+			}},
+		}}}
+		return s
+	}
+	assert.Contains(t, erased(3).Advance().Writes, "Remove member 2")
+
+	single := erased(1)
+	single.Probe.Etcd.Members = nil
+	single.Decide().Expect(states.False(healthy, "its data was erased"))
+
+	restarted := erased(3)
+	restarted.Member(2).Pod.Status.ContainerStatuses[0].State.Running = &corev1.ContainerStateRunning{}
+	assert.Empty(t, matching(restarted.Advance().Writes, "member"))
+}
+
 func TestEtcd_RetainsOrphanedMember(t *testing.T) {
 	t.Parallel()
 	s := states.Available(t, members(3))

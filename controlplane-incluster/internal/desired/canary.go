@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 )
 
@@ -22,6 +23,9 @@ func (e Etcd) Canary(set *appsv1.StatefulSet, volume *corev1.PersistentVolume) *
 	// The canary may have to share a node with the member.
 	template.Spec.Affinity = placement{RoleEtcdCanary, template.Labels}.affinity(template.Spec.Affinity)
 	template.Spec.InitContainers = nil // The check-data container would reject the empty volume.
+	for i := range template.Spec.Containers {
+		template.Spec.Containers[i].Args = etcd.WithoutDataCheck(template.Spec.Containers[i].Args)
+	}
 	template.Spec.Volumes = append(template.Spec.Volumes, emptyDir(volumeData, corev1.StorageMediumDefault))
 	if volume != nil && volume.Spec.NodeAffinity != nil && volume.Spec.NodeAffinity.Required != nil {
 		requireNodes(&template.Spec, volume.Spec.NodeAffinity.Required)

@@ -37,6 +37,12 @@ const (
 	// CertificatesPath is where the certificates are mounted. etcd reads them again for every connection, so a renewal
 	// needs no restart.
 	CertificatesPath = "/etc/etcd/pki"
+	// CheckedLink is a symbolic link to the certificates, which the check-data container creates below DataDir. The
+	// kubelet restarts etcd without repeating that check. etcd reads its peer CA through the link, so if the data has
+	// been erased in the meantime, it exits instead of starting an empty cluster.
+	CheckedLink = "member/checked"
+
+	checkedCA = DataDir + "/" + CheckedLink + "/" + FileCA
 )
 
 // Certificate file names, which are also the keys in the certificate Secret.
@@ -125,7 +131,7 @@ func (s Config) Flags() []string {
 		"--cert-file=" + CertificatesPath + "/" + FileServerCert,
 		"--key-file=" + CertificatesPath + "/" + FileServerKey,
 		"--peer-client-cert-auth=true",
-		"--peer-trusted-ca-file=" + CertificatesPath + "/" + FileCA,
+		"--peer-trusted-ca-file=" + checkedCA,
 		"--peer-cert-file=" + CertificatesPath + "/" + FilePeerCert,
 		"--peer-key-file=" + CertificatesPath + "/" + FilePeerKey,
 		// Pod IPs change faster than DNS records. Skipping the check is safe because no other cluster uses this CA.
@@ -137,6 +143,20 @@ func (s Config) Flags() []string {
 		"--auto-compaction-retention=1h",
 		"--snapshot-count=10000",
 	}
+}
+
+// WithoutDataCheck returns a copy of flags for a temporary etcd in a pod without the check-data container.
+func WithoutDataCheck(flags []string) []string {
+	result := slices.Clone(flags)
+	for i := range result {
+		result[i] = strings.Replace(result[i], checkedCA, CertificatesPath+"/"+FileCA, 1)
+	}
+	return result
+}
+
+// DataErased reports whether etcd's log shows that it exited because [CheckedLink] is missing.
+func DataErased(log string) bool {
+	return strings.Contains(log, CheckedLink+"/"+FileCA+": no such file or directory")
 }
 
 // MaxQuota is the largest database size that etcd recommends, in bytes.

@@ -64,8 +64,24 @@ type Guard struct {
 	ForceNewCluster bool
 }
 
-// Check returns an error if etcd must not start. A newly added member that has never started may have an empty volume.
+// Check returns an error if etcd must not start, and otherwise creates [etcd.CheckedLink].
 func (g *Guard) Check(ctx context.Context) error {
+	if err := g.checkData(ctx); err != nil {
+		return err
+	}
+	link := filepath.Join(g.Data, etcd.CheckedLink)
+	if _, err := os.Readlink(link); err == nil {
+		return nil
+	}
+	// A tool that copied the volume may have replaced the link with a directory.
+	if err := errors.Join(os.RemoveAll(link), os.MkdirAll(filepath.Dir(link), 0o700), os.Symlink(g.PKI, link)); err != nil {
+		return fmt.Errorf("marking the etcd volume as checked: %w", err)
+	}
+	return nil
+}
+
+// checkData accepts an empty volume only for a new cluster, or for an added member that has never started.
+func (g *Guard) checkData(ctx context.Context) error {
 	storageID, err := sidecar.StorageID(g.Storage)
 	if err != nil || storageID == "" {
 		return err

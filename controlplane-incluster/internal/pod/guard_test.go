@@ -58,6 +58,35 @@ func TestGuard_RejectsEmptyVolumeAfterInitialization(t *testing.T) {
 	require.Error(t, guard.Check(t.Context()), "an unreadable storage ID must not count as a new cluster")
 }
 
+// The kubelet restarts the etcd container without running the init container again.
+func TestGuard_PreventsRestartAfterDataIsErased(t *testing.T) {
+	t.Parallel()
+	member, flags := etcds.New(t, "m", nil), etcd.Config{Token: "test", Quota: 32 << 20}.Flags()
+	guard := pod.Guard{Data: member.Data, Storage: filepath.Join(t.TempDir(), "storage"), PKI: member.PKI, State: "new"}
+	require.NoError(t, guard.Check(t.Context()))
+	process := member.Command(flags, "")
+	require.NoError(t, process.Start())
+	require.Eventually(t, func() bool {
+		_, err := os.Stat(filepath.Join(member.Data, "member", "wal"))
+		return err == nil
+	}, time.Minute, 50*time.Millisecond)
+	require.NoError(t, process.Process.Kill())
+	require.Error(t, process.Wait())
+	require.NoError(t, os.WriteFile(guard.Storage, []byte("uid"), 0o600))
+
+	require.NoError(t, os.RemoveAll(filepath.Join(member.Data, "member")))
+	for range 2 {
+		restarted := member.Command(flags, "")
+		timeout := time.AfterFunc(time.Minute, func() { _ = restarted.Process.Kill() })
+		log, err := restarted.CombinedOutput()
+		require.True(t, timeout.Stop(), "etcd started an empty cluster")
+		require.Error(t, err)
+		const terminationMessageSize = 2048
+		require.True(t, etcd.DataErased(string(log[max(0, len(log)-terminationMessageSize):])), "%s", log)
+		require.ErrorContains(t, guard.Check(t.Context()), "the etcd volume is empty")
+	}
+}
+
 func TestGuard_AllowsNewMembers(t *testing.T) {
 	t.Parallel()
 	first := etcds.StartSingle(t, 32<<20)
@@ -96,6 +125,7 @@ func TestGuard_RecoversFromLearner(t *testing.T) {
 	storage := filepath.Join(t.TempDir(), "storage")
 	require.NoError(t, os.WriteFile(storage, []byte("uid"), 0o600))
 	guard := pod.Guard{Data: second.Data, Storage: storage, PeerURL: second.PeerURL, State: "new", ForceNewCluster: true}
+	guard.PKI = second.PKI
 	second.Stop()
 	require.ErrorContains(
 		t,

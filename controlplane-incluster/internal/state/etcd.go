@@ -101,9 +101,17 @@ func (m *Member) EvictionTimeLeft(now time.Time) time.Duration {
 	return max(0, m.Pod.DeletionTimestamp.Add(evictionGracePeriod).Sub(now))
 }
 
+// dataErased reports whether etcd cannot restart because its data disappeared after the pod had checked it.
+func (m *Member) dataErased() bool {
+	return m.Pod != nil && slices.ContainsFunc(m.Pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		exit := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
+		return c.State.Running == nil && exit != nil && etcd.DataErased(exit.Message)
+	})
+}
+
 // dataMissing reports whether the pod found an empty volume where it expected data.
 func (m *Member) dataMissing() bool {
-	return m.Pod != nil && slices.ContainsFunc(m.Pod.Status.InitContainerStatuses, func(c corev1.ContainerStatus) bool {
+	return m.dataErased() || m.Pod != nil && slices.ContainsFunc(m.Pod.Status.InitContainerStatuses, func(c corev1.ContainerStatus) bool {
 		exit := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
 		return c.Name == desired.ContainerCheckData && exit != nil && exit.ExitCode == etcd.ExitCodeNoData
 	})

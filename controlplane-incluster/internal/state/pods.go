@@ -13,7 +13,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
 // maxExcerpt is the number of bytes of container output that a message includes.
@@ -131,6 +133,8 @@ func containerProblem(status corev1.ContainerStatus) string {
 	switch {
 	case ptr.Deref(status.Started, false):
 		return ""
+	case exit != nil && etcd.DataErased(exit.Message):
+		return "cannot restart because its data was erased; see " + docs.EtcdDataLost
 	case exit != nil && exit.ExitCode != 0:
 		return fmt.Sprintf("exited with code %d", exit.ExitCode) + lastLine(exit.Message)
 	case waiting == nil || slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, waiting.Reason):

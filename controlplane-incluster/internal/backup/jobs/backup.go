@@ -137,6 +137,7 @@ func (b Builder) verifyStep(backup Backup) corev1.Container {
 
 func (b Builder) etcdServer(backup Backup) corev1.Container {
 	container := desired.MainContainer(b.Etcd)
+	container.Args = etcd.WithoutDataCheck(container.Args)
 	container.SecurityContext = b.asEtcdUser()
 	container.VolumeMounts = []corev1.VolumeMount{{Name: volumeWork, MountPath: etcd.VolumePath}, certificatesMount()}
 	resources := serverResources(container, etcdMemory)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -62,9 +63,8 @@ func New(t *testing.T, name string, peer *Member) *Member {
 	return m
 }
 
-// Start runs etcd on the member's data directory. initialCluster lists the members to join, or is empty for a new cluster.
-// env contains additional environment variables.
-func (m *Member) Start(quota int64, initialCluster string, env ...string) {
+// Command returns the command that runs etcd with the given pod flags, adapted to the member's paths and ports.
+func (m *Member) Command(podFlags []string, initialCluster string) *exec.Cmd {
 	m.t.Helper()
 	binary := filepath.Join(os.Getenv("KUBEBUILDER_ASSETS"), "etcd")
 	require.FileExists(m.t, binary, "run `make test`, or set KUBEBUILDER_ASSETS to a directory with etcd")
@@ -73,7 +73,7 @@ func (m *Member) Start(quota int64, initialCluster string, env ...string) {
 		strconv.Itoa(etcd.ClientPort), m.ports[0], strconv.Itoa(etcd.PeerPort), m.ports[1],
 		strconv.Itoa(etcd.MetricsPort), m.ports[2], strconv.Itoa(etcd.HTTPPort), m.ports[3],
 	)
-	flags := etcd.Config{Token: "test", Quota: quota}.Flags()
+	flags := slices.Clone(podFlags)
 	for i := range flags {
 		flags[i] = replace.Replace(flags[i])
 	}
@@ -81,11 +81,19 @@ func (m *Member) Start(quota int64, initialCluster string, env ...string) {
 	if initialCluster == "" {
 		state, initialCluster = "new", m.Name+"="+m.PeerURL
 	}
-	output := &bytes.Buffer{}
 	process := exec.CommandContext(m.t.Context(), binary, flags...)
-	process.Stdout, process.Stderr = output, output
 	process.Env = append(os.Environ(), etcd.EnvName+"="+m.Name, etcd.EnvPeerURL+"="+m.PeerURL,
 		etcd.EnvClientURL+"="+m.Endpoint, etcd.EnvInitialCluster+"="+initialCluster, etcd.EnvInitialClusterState+"="+state)
+	return process
+}
+
+// Start runs etcd on the member's data directory. initialCluster lists the members to join, or is empty for a new cluster.
+// env contains additional environment variables.
+func (m *Member) Start(quota int64, initialCluster string, env ...string) {
+	m.t.Helper()
+	process := m.Command(etcd.WithoutDataCheck(etcd.Config{Token: "test", Quota: quota}.Flags()), initialCluster)
+	output := &bytes.Buffer{}
+	process.Stdout, process.Stderr = output, output
 	process.Env = append(process.Env, env...)
 	require.NoError(m.t, process.Start())
 	m.stop = sync.OnceFunc(func() {

@@ -429,7 +429,7 @@ spec:
         - --cert-file=/etc/etcd/pki/server.crt
         - --key-file=/etc/etcd/pki/server.key
         - --peer-client-cert-auth=true
-        - --peer-trusted-ca-file=/etc/etcd/pki/ca.crt
+        - --peer-trusted-ca-file=/var/lib/etcd/data/member/checked/ca.crt
         - --peer-cert-file=/etc/etcd/pki/peer.crt
         - --peer-key-file=/etc/etcd/pki/peer.key
         - --peer-skip-client-san-verification=true
