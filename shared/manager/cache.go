@@ -157,17 +157,18 @@ func packedData(object Packable) (string, bool) {
 type unpackingCache struct {
 	cache.Cache
 
-	live client.Reader
+	live   client.Reader
+	packer *packer
 }
 
-func newUnpackingCache(config *rest.Config, options cache.Options) (cache.Cache, error) {
+func (p *packer) newCache(config *rest.Config, options cache.Options) (cache.Cache, error) {
 	live, err := client.New(config,
 		client.Options{HTTPClient: options.HTTPClient, Scheme: options.Scheme, Mapper: options.Mapper})
 	if err != nil {
 		return nil, fmt.Errorf("creating the client for uncached objects: %w", err)
 	}
 	packed, err := cache.New(config, options)
-	return unpackingCache{Cache: packed, live: live}, err
+	return unpackingCache{Cache: packed, live: live, packer: p}, err
 }
 
 // unpack restores an object in place and returns its size in bytes, or 0 if the object was not packed.

@@ -33,7 +33,7 @@ func smallCache(t *testing.T) (cached cache.Cache, size func(namespace string) i
 	run(t, provider(), options, func(_ context.Context, m ctrl.Manager) error { started <- m.GetCache(); return nil })
 	cached = <-started
 	require.True(t, cached.WaitForCacheSync(t.Context()))
-	informer, err := cached.GetInformer(t.Context(), &corev1.Secret{})
+	informer, err := cached.GetInformerForKind(t.Context(), corev1.SchemeGroupVersion.WithKind("Secret"))
 	require.NoError(t, err)
 	return cached, func(namespace string) (total int) {
 		for _, object := range informer.(toolscache.SharedIndexInformer).GetStore().List() {

@@ -51,7 +51,7 @@ type Provider struct {
 	// Uncached lists kinds that the provider has no permission to watch. A cached read of such a kind would block forever.
 	Uncached []client.Object
 	// Packed lists the kinds, besides Secrets and ConfigMaps, that the cache compresses and limits in size. Reads return
-	// complete objects, but event handlers and indexers see only the name, namespace, UID, labels and owner references.
+	// complete objects. These kinds cannot be indexed, and can only be watched with [Watch].
 	Packed []Packable
 	// BootstrapData keeps the content of bootstrap data Secrets in the cache. It is dropped by default because it accounts
 	// for most of the size of a Cluster's Secrets.
@@ -100,6 +100,11 @@ func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manage
 	restConfig := rest.CopyConfig(cluster)
 	restConfig.QPS, restConfig.Burst = options.KubeAPIQPS, options.KubeAPIBurst
 	restConfig.UserAgent = UserAgent(provider.Name)
+	packing := &packer{
+		kinds:             append([]Packable{&corev1.Secret{}, &corev1.ConfigMap{}}, provider.Packed...),
+		keepBootstrapData: provider.BootstrapData,
+		budget:            newBudget(options.CacheLimitMiB << 20),
+	}
 	settings := ctrl.Options{
 		Scheme:                        provider.Scheme,
 		LeaderElection:                options.LeaderElect,
@@ -111,8 +116,8 @@ func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manage
 		RetryPeriod:                   &options.RetryPeriod,
 		PprofBindAddress:              options.ProfilerAddress,
 		Metrics:                       metricsserver.Options{BindAddress: disabledAddress},
-		Cache:                         options.cache(provider),
-		NewCache:                      newUnpackingCache,
+		Cache:                         options.cache(provider, packing),
+		NewCache:                      packing.newCache,
 		Controller:                    provider.Controllers,
 		Client: client.Options{
 			Cache: &client.CacheOptions{Unstructured: true, DisableFor: provider.Uncached},
@@ -149,15 +154,10 @@ func addChecks(mgr ctrl.Manager, provider Provider) error {
 }
 
 // cache returns options that exclude Secrets and ConfigMaps without a cluster name label, and that pack objects.
-func (o *Options) cache(provider Provider) cache.Options {
+func (o *Options) cache(provider Provider, packing *packer) cache.Options {
 	labeled := cache.ByObject{Label: HasLabel(clusterv1.ClusterNameLabel)}
 	byObject := map[client.Object]cache.ByObject{&corev1.Secret{}: labeled, &corev1.ConfigMap{}: labeled}
 	maps.Copy(byObject, provider.Cache)
-	packing := &packer{
-		kinds:             append([]Packable{&corev1.Secret{}, &corev1.ConfigMap{}}, provider.Packed...),
-		keepBootstrapData: provider.BootstrapData,
-		budget:            newBudget(o.CacheLimitMiB << 20),
-	}
 	settings := cache.Options{
 		SyncPeriod:       &o.SyncPeriod,
 		ByObject:         byObject,

@@ -19,7 +19,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
-	toolscache "k8s.io/client-go/tools/cache"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -294,12 +293,15 @@ func TestCache_PacksObjects(t *testing.T) {
 	require.NoError(t, cached.Get(t.Context(), client.ObjectKeyFromObject(secret), read))
 	assert.Equal(t, secret, read)
 
-	informer, err := cached.GetInformer(t.Context(), secret)
-	require.NoError(t, err)
-	events := make(chan any, 1)
-	_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: func(object any) { events <- object }})
-	require.NoError(t, err)
-	kept, _ := (<-events).(*corev1.Secret)
-	assert.Equal(t, secret.OwnerReferences, kept.OwnerReferences)
-	assert.Empty(t, kept.Data)
+	_, err := cached.GetInformer(t.Context(), secret)
+	require.ErrorContains(t, err, "use manager.Watch")
+	require.ErrorContains(t, cached.IndexField(t.Context(), secret, "type", nil), "cannot be indexed")
+	seen := make(chan manager.Header, 1)
+	require.NoError(t, manager.Watch(cached, secret, func(_ context.Context, header manager.Header) []ctrl.Request {
+		seen <- header
+		return nil
+	}).Start(t.Context(), nil))
+	header := <-seen
+	assert.Equal(t, secret.OwnerReferences, header.GetOwnerReferences())
+	assert.NotImplements(t, (*client.Object)(nil), header)
 }

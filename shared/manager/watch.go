@@ -4,6 +4,7 @@ package manager
 
 import (
 	"context"
+	"fmt"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -53,4 +54,22 @@ func packedCache(objects cache.Cache) cache.Cache {
 		return unpacking.Cache
 	}
 	return objects
+}
+
+// GetInformer implements cache.Informers. It rejects packed kinds, for which an ordinary predicate would never match.
+func (u unpackingCache) GetInformer(
+	ctx context.Context, kind client.Object, options ...cache.InformerGetOption,
+) (cache.Informer, error) {
+	if u.packer.packs(kind) {
+		return nil, fmt.Errorf("the cache packs %T; use manager.Watch instead of For, Owns or Watches", kind)
+	}
+	return u.Cache.GetInformer(ctx, kind, options...)
+}
+
+// IndexField implements client.FieldIndexer. It rejects packed kinds, whose fields an indexer cannot see.
+func (u unpackingCache) IndexField(ctx context.Context, kind client.Object, name string, f client.IndexerFunc) error {
+	if u.packer.packs(kind) {
+		return fmt.Errorf("the cache packs %T, so %s cannot be indexed; select by label", kind, name)
+	}
+	return u.Cache.IndexField(ctx, kind, name, f)
 }

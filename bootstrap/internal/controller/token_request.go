@@ -36,6 +36,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
+	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
@@ -86,7 +87,7 @@ func (r *TokenRequestReconciler) SetupWithManager(
 		For(&k0smotronv1.JoinTokenRequest{}, builder.WithPredicates(predicate.Or(
 			predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, metadataChanged(), finalizersChanged,
 		))).
-		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.requestsOfSecret)).
+		WatchesRawSource(manager.Watch(mgr.GetCache(), &corev1.Secret{}, r.requestsOfSecret)).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(r.requestsOf),
 			builder.WithPredicates(clusterChanged())).
 		WatchesRawSource(connections.Source(r.requestsOf)).
@@ -99,8 +100,9 @@ func (r *TokenRequestReconciler) SetupWithManager(
 }
 
 // requestsOfSecret maps a Secret by its name, because restored Secrets have no owner.
-func (r *TokenRequestReconciler) requestsOfSecret(ctx context.Context, secret client.Object) []ctrl.Request {
-	requests := []ctrl.Request{{NamespacedName: client.ObjectKeyFromObject(secret)}}
+func (r *TokenRequestReconciler) requestsOfSecret(ctx context.Context, secret manager.Header) []ctrl.Request {
+	key := client.ObjectKey{Namespace: secret.GetNamespace(), Name: secret.GetName()}
+	requests := []ctrl.Request{{NamespacedName: key}}
 	cluster := metav1.ObjectMeta{Namespace: secret.GetNamespace(), Name: secret.GetLabels()[clusterv1.ClusterNameLabel]}
 	if secret.GetName() == contract.JoinInfoName(cluster.Name) {
 		return append(requests, r.requestsOf(ctx, &clusterv1.Cluster{ObjectMeta: cluster})...)

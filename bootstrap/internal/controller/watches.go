@@ -33,6 +33,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
+	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -65,13 +66,13 @@ func (r *Reconciler) SetupWithManager(
 			predicates.ResourceHasFilterLabel(mgr.GetScheme(), mgr.GetLogger(), r.WatchFilter),
 			predicate.Or(predicate.GenerationChangedPredicate{}, metadataChanged()),
 		)).
-		Owns(&corev1.Secret{}).
+		WatchesRawSource(manager.Watch(mgr.GetCache(), &corev1.Secret{}, r.ownerOf)).
 		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.configOf)).
-		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(r.dependentsOf(clusterv1.ClusterKind)),
+		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(r.dependentsOf(clusterv1.ClusterKind).ForObjects),
 			builder.WithPredicates(clusterChanged())).
-		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.dependentsOf("Secret"))).
-		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.dependentsOf("ConfigMap"))).
-		WatchesRawSource(connections.Source(r.dependentsOf(clusterv1.ClusterKind))).
+		WatchesRawSource(manager.Watch(mgr.GetCache(), &corev1.Secret{}, r.dependentsOf("Secret"))).
+		WatchesRawSource(manager.Watch(mgr.GetCache(), &corev1.ConfigMap{}, r.dependentsOf("ConfigMap"))).
+		WatchesRawSource(connections.Source(r.dependentsOf(clusterv1.ClusterKind).ForObjects)).
 		WithOptions(options)
 	if r.Kind == state.Controller {
 		watches = watches.Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.configsOfPeers),
@@ -195,9 +196,18 @@ func (r *Reconciler) configOf(_ context.Context, object client.Object) []ctrl.Re
 	return []ctrl.Request{{NamespacedName: client.ObjectKey{Namespace: object.GetNamespace(), Name: ref.Name}}}
 }
 
+// ownerOf maps a Secret to the config that controls it.
+func (r *Reconciler) ownerOf(_ context.Context, secret manager.Header) []ctrl.Request {
+	owner := manager.ControllerOf(secret)
+	if owner == nil || owner.Kind != string(r.Kind) {
+		return nil
+	}
+	return []ctrl.Request{{NamespacedName: client.ObjectKey{Namespace: secret.GetNamespace(), Name: owner.Name}}}
+}
+
 // dependentsOf maps an object of the given kind to the configs that depend on it.
-func (r *Reconciler) dependentsOf(kind string) handler.MapFunc {
-	return func(ctx context.Context, object client.Object) []ctrl.Request {
+func (r *Reconciler) dependentsOf(kind string) manager.MapFunc {
+	return func(ctx context.Context, object manager.Header) []ctrl.Request {
 		return r.configs(ctx, object.GetNamespace(), dependencyKey(kind, object.GetName()))
 	}
 }

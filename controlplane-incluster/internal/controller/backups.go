@@ -31,6 +31,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
@@ -61,9 +62,12 @@ func (r BackupReconciler) SetupWithManager(mgr ctrl.Manager, options ctrlcontrol
 		WithEventFilter(predicate.ResourceVersionChangedPredicate{})
 	for _, kind := range []client.Object{
 		&clusterv1.Cluster{}, &controlplanev1.K0smotronControlPlane{}, &controlplanev1.K0smotronBackup{},
-		&controlplanev1.K0smotronRestore{}, &corev1.Secret{}, &corev1.Pod{},
+		&controlplanev1.K0smotronRestore{},
 	} {
 		b.Watches(kind, handler.EnqueueRequestsFromMapFunc(forBackups))
+	}
+	for _, kind := range []client.Object{&corev1.Secret{}, &corev1.Pod{}} {
+		b.WatchesRawSource(manager.WatchChanges(mgr.GetCache(), kind, forBackupChild))
 	}
 	b.WatchesRawSource(source.Func(func(_ context.Context, q workqueue.TypedRateLimitingInterface[ctrl.Request]) error {
 		r.slots.OnOffer(func(cluster client.ObjectKey) { q.Add(ctrl.Request{NamespacedName: cluster}) })
@@ -90,12 +94,16 @@ func forBackups(_ context.Context, object client.Object) []reconcile.Request {
 		name = typed.Spec.ClusterName
 	case *controlplanev1.K0smotronControlPlane:
 		name = cmp.Or(ownerClusterName(typed), name)
-	default:
-		if object.GetLabels()[contract.RoleLabel] != string(desired.RoleBackup) {
-			return nil
-		}
 	}
 	if name == "" {
+		return nil
+	}
+	return requestFor(object.GetNamespace(), name)
+}
+
+func forBackupChild(_ context.Context, object manager.Header) []reconcile.Request {
+	name := object.GetLabels()[clusterv1.ClusterNameLabel]
+	if name == "" || object.GetLabels()[contract.RoleLabel] != string(desired.RoleBackup) {
 		return nil
 	}
 	return requestFor(object.GetNamespace(), name)

@@ -21,7 +21,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/handler"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -33,8 +32,8 @@ import (
 //
 //  1. In package desired, add a role and a name to names.go, and write a function that builds the object. If a new spec
 //     field must not restart k0s, exclude it from K0s.InputsHash.
-//  2. In package decide, pass the object to Plan.Apply with the condition that reports failures. This provides the
-//     owner reference, drift correction and Events.
+//  2. In decide or the feature's package, pass the object to Plan.Apply with the condition that reports failures.
+//     This provides the owner reference, drift correction and Events.
 //  3. If the object is optional or a decision needs its status, read it into state.State in observe.go. Call
 //     Plan.Delete when it is no longer desired.
 //  4. If its kind is new, add the kind to childKinds and an RBAC marker below, and run make manifests. Also add it
@@ -107,13 +106,13 @@ func ConfigureCache(provider *manager.Provider) {
 	}
 }
 
-func (r *Reconciler) watchChildren(b *builder.Builder) {
+func (r *Reconciler) watchChildren(objects cache.Cache, b *builder.Builder) {
 	for _, kind := range childKinds() {
 		switch kind.tracking {
 		case byClusterLabel:
-			b.Watches(kind.object, handler.EnqueueRequestsFromMapFunc(r.forClusterLabel))
+			b.WatchesRawSource(manager.WatchChanges(objects, kind.object, r.forClusterLabel))
 		case byOwner:
-			b.Watches(kind.object, handler.EnqueueRequestsFromMapFunc(r.forChild))
+			b.WatchesRawSource(manager.WatchChanges(objects, kind.object, r.forChild))
 		case untracked:
 		}
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/manager"
 )
 
 // This file is the adapter for Cluster API. No other part of the reconciler reads Clusters, Machines, MachinePools or
@@ -257,7 +258,8 @@ func (r *Reconciler) watchClusterAPI(b *builder.Builder) {
 		},
 	}
 	b.Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(forCluster))
-	b.WatchesMetadata(machine, handler.EnqueueRequestsFromMapFunc(r.forClusterLabel), builder.WithPredicates(deletions))
+	b.WatchesMetadata(machine, handler.EnqueueRequestsFromMapFunc(manager.MapFunc(r.forClusterLabel).ForObjects),
+		builder.WithPredicates(deletions))
 }
 
 // forCluster maps a Cluster to its control plane.
@@ -269,7 +271,7 @@ func forCluster(_ context.Context, object client.Object) []reconcile.Request {
 }
 
 // forClusterLabel maps an object to the control plane of the Cluster in its cluster name label.
-func (r *Reconciler) forClusterLabel(ctx context.Context, object client.Object) []reconcile.Request {
+func (r *Reconciler) forClusterLabel(ctx context.Context, object manager.Header) []reconcile.Request {
 	key := client.ObjectKey{Namespace: object.GetNamespace(), Name: object.GetLabels()[clusterv1.ClusterNameLabel]}
 	if cluster := (&clusterv1.Cluster{}); key.Name != "" && r.Client.Get(ctx, key, cluster) == nil {
 		return forCluster(ctx, cluster)

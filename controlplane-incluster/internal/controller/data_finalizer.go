@@ -31,8 +31,8 @@ func (r *Reconciler) Finalizers() finalizer.Reconciler {
 // SetupFinalizers registers two controllers, so that unreachable remote hosts do not delay other deletions.
 func (r *Reconciler) SetupFinalizers(mgr ctrl.Manager) error {
 	return errors.Join(
-		r.Finalizers().Register(ctrl.NewControllerManagedBy(mgr).Named("datafinalizer"), mayBeProtected),
-		r.Finalizers().Register(ctrl.NewControllerManagedBy(mgr).Named("hostcleanup"), isHostAccess))
+		r.Finalizers().Register(mgr.GetCache(), ctrl.NewControllerManagedBy(mgr).Named("datafinalizer"), mayBeProtected),
+		r.Finalizers().Register(mgr.GetCache(), ctrl.NewControllerManagedBy(mgr).Named("hostcleanup"), isHostAccess))
 }
 
 func isHostAccess(_ string, labels map[string]string) bool {

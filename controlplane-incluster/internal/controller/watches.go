@@ -10,7 +10,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/cluster-api/util/predicates"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -25,6 +24,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
+	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
@@ -70,7 +70,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, probes source.Source, op
 	if r.Hosts != nil {
 		b.WatchesRawSource(r.Hosts.Source(func(controlPlane, _ client.ObjectKey) client.ObjectKey { return controlPlane }))
 	}
-	r.watchChildren(b)
+	r.watchChildren(mgr.GetCache(), b)
 	r.watchClusterAPI(b)
 	if err := r.watchReferences(mgr, b); err != nil {
 		return err
@@ -90,8 +90,8 @@ func requestFor(namespace, name string) []reconcile.Request {
 
 // forChild maps an object to the control plane that owns or uses it. It ignores the objects of other controllers, such as
 // bootstrap data, unless they contain one of the cluster's key pairs.
-func (r *Reconciler) forChild(ctx context.Context, object client.Object) []reconcile.Request {
-	switch owner := metav1.GetControllerOfNoCopy(object); {
+func (r *Reconciler) forChild(ctx context.Context, object manager.Header) []reconcile.Request {
+	switch owner := manager.ControllerOf(object); {
 	case owner != nil && owner.Kind == kindName:
 		return requestFor(object.GetNamespace(), owner.Name)
 	case owner != nil && !hasPairName(object.GetName(), object.GetLabels()):

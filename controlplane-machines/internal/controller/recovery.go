@@ -131,7 +131,7 @@ func (r *Reconciler) Finalizer() finalizer.Reconciler {
 func (r *Reconciler) setupRecoveryFinalizer(mgr ctrl.Manager, options controller.Options) error {
 	b := ctrl.NewControllerManagedBy(mgr).Named("datafinalizer").
 		WithOptions(controller.Options{SkipNameValidation: options.SkipNameValidation})
-	return r.Finalizer().Register(b, func(name string, labels map[string]string) bool {
+	return r.Finalizer().Register(mgr.GetCache(), b, func(name string, labels map[string]string) bool {
 		return name == contract.RecoverySecretName(labels[clusterv1.ClusterNameLabel])
 	})
 }

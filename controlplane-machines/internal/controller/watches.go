@@ -33,6 +33,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
@@ -87,7 +88,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, connections Connections,
 		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.forOwned)).
 		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.forWorker),
 			builder.WithPredicates(onlyDeletions())).
-		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.forSecret)).
+		WatchesRawSource(manager.Watch(mgr.GetCache(), &corev1.Secret{}, r.forSecret)).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(r.forAllOfCluster)).
 		WatchesMetadata(crdMetadata(""), handler.EnqueueRequestsFromMapFunc(r.forCRD)).
 		WatchesRawSource(connections.Source(forCluster)).
@@ -122,7 +123,7 @@ func (r *Reconciler) forWorker(ctx context.Context, object client.Object) []reco
 }
 
 // forSecret maps a Secret to the control planes that maintain it.
-func (r *Reconciler) forSecret(ctx context.Context, object client.Object) []reconcile.Request {
+func (r *Reconciler) forSecret(ctx context.Context, object manager.Header) []reconcile.Request {
 	cluster, name := object.GetLabels()[clusterv1.ClusterNameLabel], object.GetName()
 	if !isCertificate(cluster, name) && name != contract.KubeconfigName(cluster) &&
 		name != contract.JoinInfoName(cluster) && name != contract.RecoverySecretName(cluster) {

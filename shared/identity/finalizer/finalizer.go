@@ -12,15 +12,15 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
-	"sigs.k8s.io/controller-runtime/pkg/handler"
-	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/identity"
+	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
@@ -49,13 +49,16 @@ type Reconciler struct {
 
 // Register completes a controller for the objects that selects accepts. Both control plane providers can be installed,
 // so each must select only its own objects.
-func (r Reconciler) Register(b *ctrl.Builder, selects func(name string, labels map[string]string) bool) error {
-	b.WithEventFilter(predicate.ResourceVersionChangedPredicate{}).
-		WithEventFilter(predicate.NewPredicateFuncs(func(object client.Object) bool {
-			return selects(object.GetName(), object.GetLabels())
-		}))
+func (r Reconciler) Register(
+	objects cache.Cache, b *ctrl.Builder, selects func(name string, labels map[string]string) bool,
+) error {
 	for _, kind := range r.Kinds {
-		b.Watches(kind, &handler.EnqueueRequestForObject{})
+		b.WatchesRawSource(manager.WatchChanges(objects, kind, func(_ context.Context, o manager.Header) []ctrl.Request {
+			if !selects(o.GetName(), o.GetLabels()) {
+				return nil
+			}
+			return []ctrl.Request{{NamespacedName: client.ObjectKey{Namespace: o.GetNamespace(), Name: o.GetName()}}}
+		}))
 	}
 	if err := b.Complete(reconciliation.RequeueOnConflict(r)); err != nil {
 		return fmt.Errorf("building the finalizer controller: %w", err)
