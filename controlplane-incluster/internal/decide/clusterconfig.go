@@ -53,3 +53,18 @@ func planClusterConfig(s *state.State, p *plan.Plan) {
 	case clusterconfig.Done, clusterconfig.Wait:
 	}
 }
+
+// planStaticConfig replaces planClusterConfig in Strict mode, where the rollout applies all of the k0s configuration.
+func planStaticConfig(s *state.State, p *plan.Plan) {
+	p.ConfigReconciled = p.Deployment != nil && rolloutComplete(s, p)
+	if s.HasAnnotation(clusterconfig.Record.Key) {
+		p.Add(
+			controlplanev1.ConfigurationAppliedCondition,
+			plan.PatchMetadata{
+				Object:           s.ControlPlane,
+				RemoveAnnotation: clusterconfig.Record.Key,
+			},
+			plan.ReconcileAgain{},
+		)
+	}
+}
