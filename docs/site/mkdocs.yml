@@ -79,6 +79,7 @@ nav:
     - Configuration: hosted/configuration.md
     - hosted/storage.md
     - hosted/high-availability.md
+    - hosted/nodes.md
     - hosted/density.md
     - hosted/remote-host.md
     - hosted/backup.md

@@ -57,6 +57,7 @@ func Rules(job string) RuleFile {
 	case Hosted:
 		rules = append(append(rules, controlPlaneAlerts(30, "k0smotron_controlplane_etcd_members")...),
 			databaseAlert(warning, 80), databaseAlert(critical, 95),
+			majorityAlert("MajorityOnOneNode", "on one node"), majorityAlert("MajorityInOneZone", "in one zone"),
 			clusterAlert("BackupFailing", warning, "30m", "has an overdue, missing or unverified backup.",
 				`k0smotron_controlplane_condition{JOB, type="BackedUp", status!="True"}`))
 	case Machines:
@@ -84,6 +85,12 @@ func controlPlaneAlerts(rolloutMinutes int, etcdSize string) []Rule {
 			fmt.Sprintf("has been rolling out or scaling for more than %d minutes.", rolloutMinutes),
 			fmt.Sprintf(`time() - k0smotron_controlplane_rollout_start_timestamp_seconds{JOB} > %d * 60`, rolloutMinutes)),
 	}
+}
+
+// majorityAlert has one name per reason, so that a management cluster with one zone can silence only that alert.
+func majorityAlert(reason, location string) Rule {
+	return clusterAlert("Etcd"+reason, warning, "30m", "has a majority of its etcd members "+location+".",
+		fmt.Sprintf(`k0smotron_controlplane_condition{JOB, type="EtcdClusterHealthy", reason=%q}`, reason))
 }
 
 func certificateAlert(severity string, days int) Rule {

@@ -58,6 +58,15 @@ func database(percent string) series {
 	return series{prefix + "etcd_database_used_bytes": percent, prefix + "etcd_database_quota_bytes": "100"}
 }
 
+func majority(reason string) map[string]alertCase {
+	const condition = prefix + `condition{type="EtcdClusterHealthy",status="True",reason=%q}`
+	return map[string]alertCase{
+		"Lasting":  {series: series{fmt.Sprintf(condition, reason): "1"}, firing: "warning"},
+		"Draining": {series: series{fmt.Sprintf(condition, reason): "_x160 1+0x20"}},
+		"Spread":   {series: series{fmt.Sprintf(condition, "Healthy"): "1"}},
+	}
+}
+
 var alertCases = map[string]map[string]alertCase{
 	"K0smotronManagerDown": {
 		"Stopped":      {series: series{leader: "1+0x170 stale"}, firing: "critical"},
@@ -92,6 +101,8 @@ var alertCases = map[string]map[string]alertCase{
 		"MemberRestart": {series: members("3+0x170 2+0x10", "3", "3")},
 		"SingleRollout": {series: members("2", "2", "1"), job: monitoring.Machines},
 	},
+	"K0smotronEtcdMajorityOnOneNode": majority("MajorityOnOneNode"),
+	"K0smotronEtcdMajorityInOneZone": majority("MajorityInOneZone"),
 	"K0smotronDatabaseNearlyFull": {
 		"Full":    {series: database("96"), firing: "warning critical"},
 		"Filling": {series: database("81"), firing: "warning"},

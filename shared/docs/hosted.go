@@ -6,6 +6,8 @@ package docs
 const (
 	// MetricsClientCertificate explains how Prometheus authenticates to control plane pods.
 	MetricsClientCertificate = BaseURL + "monitoring/setup/#client-certificate"
+	// EtcdRebalancing explains how to move an etcd member to another node or zone.
+	EtcdRebalancing = BaseURL + "hosted/nodes/#rebalancing-etcd"
 	// OnePodPerNode explains rollouts with a required anti-affinity.
 	OnePodPerNode = BaseURL + "hosted/configuration/#one-pod-per-node"
 	// EtcdDataLost explains how to recover when an etcd member has lost its data.

@@ -88,6 +88,12 @@ const (
 	MovedAwayReason = "MovedAway"
 	// NearlyFullReason means that etcd is healthy but its database is close to the quota.
 	NearlyFullReason = "NearlyFull"
+	// DegradedReason means that etcd has quorum, but a voting member is not ready.
+	DegradedReason = "Degraded"
+	// MajorityOnOneNodeReason means that etcd is healthy, but would lose quorum if one Node failed.
+	MajorityOnOneNodeReason = "MajorityOnOneNode"
+	// MajorityInOneZoneReason means that etcd is healthy, but would lose quorum if one zone failed.
+	MajorityInOneZoneReason = "MajorityInOneZone"
 	// HibernatedReason means that all pods are stopped because spec.replicas is 0.
 	HibernatedReason = "Hibernated"
 	// MovingReason means that the control plane is stopped for a move to another management cluster.

@@ -73,6 +73,7 @@ func (f *fixture) runMembers(members *fakeMembers) {
 		f.ensure(pod)
 		status := map[int32]corev1.ConditionStatus{0: corev1.ConditionFalse, 1: corev1.ConditionTrue}[ready]
 		env.ChangeStatus(f.t, pod, func() {
+			pod.Status.Phase = corev1.PodRunning
 			pod.Status.Conditions = []corev1.PodCondition{{
 				Type: corev1.PodReady, Status: status, LastTransitionTime: metav1.NewTime(f.clock.Now()),
 			}}

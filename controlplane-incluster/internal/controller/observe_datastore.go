@@ -36,6 +36,7 @@ func (r *Reconciler) readDatastore(ctx context.Context, s *state.State) (err err
 		if err := r.readEtcd(ctx, s); err != nil {
 			return err
 		}
+		readZones(ctx, r.Live, s)
 		return errors.Join(r.readCanary(ctx, s), r.readRestore(ctx, s))
 	}
 	s.DatastoreSecret, err = find[corev1.Secret](ctx, named(s, required.SecretName), r.Client, r.Live)
@@ -207,8 +208,6 @@ func (r *Reconciler) readRecord(ctx context.Context, s *state.State) {
 	if err != nil {
 		return // Reported by CertificatesAvailable.
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	if s.Backup.Record, s.Backup.RecordErr = r.Members.Record(ctx, r.etcdAccess(s, ca)); s.Backup.RecordErr != nil {
 		poll(s, etcdclient.PollInterval)
 	}
@@ -258,7 +257,9 @@ func (r *Reconciler) etcdAccess(s *state.State, ca pki.CA) etcdclient.Access {
 	access := etcdclient.Access{Addresses: map[string]string{}, CA: ca, Dial: r.host.etcdDialer(s)}
 	port := strconv.Itoa(etcd.ClientPort)
 	for _, pod := range s.Etcd.Pods {
-		if state.PodReady(&pod) {
+		// The pod of a leader whose kubelet has failed is not ready, but only the leader can transfer the leadership.
+		isLeader := func(m etcd.Member) bool { return m.Leader && m.Name == pod.Name }
+		if state.PodReady(&pod) || pod.Status.PodIP != "" && slices.ContainsFunc(s.Probe.Etcd.Members, isLeader) {
 			host := net.JoinHostPort(s.Names().EtcdMemberHost(pod.Name), port)
 			access.Addresses[host] = net.JoinHostPort(pod.Status.PodIP, port)
 		}

@@ -15,7 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
@@ -90,7 +92,10 @@ func (f previewFixture) converge() {
 		for _, set := range f.etcdSets() {
 			text += fmt.Sprint(set.Name, set.Generation, len(f.etcd.steps))
 		}
-		return text
+		budget := &policyv1.PodDisruptionBudget{}
+		key := client.ObjectKey{Namespace: f.namespace, Name: f.names().Etcd()}
+		require.NoError(f.t, client.IgnoreNotFound(env.Client.Get(f.t.Context(), key, budget)))
+		return text + budget.ResourceVersion
 	}
 	for last, quiet, attempts := progress(), 0, 0; quiet < 2; attempts++ {
 		require.Less(f.t, attempts, 100, "the workloads never settle")

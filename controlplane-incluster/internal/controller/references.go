@@ -62,6 +62,7 @@ func (r *Reconciler) readSettings(ctx context.Context, s *state.State) (err erro
 	settings.Contents = r.readContents(ctx, s, append(references, draft.PatchedSecrets...))
 	if settings.Err = draft.CheckSecrets(settings.Contents); settings.Err == nil {
 		settings.Draft = draft
+		settings.ClaimsErr = readClaims(ctx, r.Live, s)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ import (
 // To emit Events, and to report why a pod does not start:
 // +kubebuilder:rbac:groups="",resources=events,verbs=list;create
 // +kubebuilder:rbac:groups="",resources=pods/log,verbs=get
-// To find the address for a Service of type NodePort:
+// To find the address for a Service of type NodePort, and the zones of etcd members:
 // +kubebuilder:rbac:groups="",resources=nodes,verbs=get;list;watch
 // To check that the CRDs belong to this provider:
 // +kubebuilder:rbac:groups=apiextensions.k8s.io,resources=customresourcedefinitions,verbs=get

@@ -35,6 +35,7 @@ func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
 	ca, err := pki.ParseCA(p.Pairs[pki.EtcdCA])
 	if err != nil {
 		p.Block(condition, controlplanev1.WaitingReason, "Waiting for the etcd CA")
+		e.planDisruptionBudget(p, e.desiredMembers())
 		return
 	}
 	if err := e.planServerCertificates(p, issuer, ca); err != nil {
@@ -67,7 +68,6 @@ func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
 		p.Failed[condition] = err
 		return
 	}
-	e.planDisruptionBudget(p, members)
 	e.planMembershipStep(p, members)
 }
 
@@ -134,7 +134,7 @@ func (e managedEtcd) replicas() int {
 		return int(*explicit)
 	case e.RetainedEtcdSize() > 0:
 		return e.RetainedEtcdSize()
-	case e.K0sReplicas() > 1:
+	case e.SpecReplicas() > 1 && !e.ScaledToZero():
 		return 3
 	}
 	return 1

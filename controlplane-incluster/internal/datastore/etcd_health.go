@@ -5,6 +5,7 @@ package datastore
 import (
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -15,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
+	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
 func (e managedEtcd) Health(p *plan.Plan) conditions.Result {
@@ -49,13 +51,53 @@ func (e managedEtcd) Health(p *plan.Plan) conditions.Result {
 			status.FullPercent,
 			e.freeSpaceAdvice(),
 		))
-	case p.EtcdStep.Message != "" && (e.MembersListed() || len(p.EtcdStatefulSets) != e.replicas()):
-		return conditions.True(controlplanev1.HealthyReason, p.EtcdStep.Message+problems)
-	case e.RetainedEtcdSize() == 1 && e.SpecReplicas() > 1:
-		return conditions.True(controlplanev1.HealthyReason, "etcd has one member, as before the hibernation; "+
-			"set spec.storage.etcd.replicas to 3 to tolerate a failure")
 	}
-	return conditions.True(controlplanev1.HealthyReason, "")
+	return e.faultTolerance(p, problems)
+}
+
+// faultTolerance describes an etcd that accepts writes. The condition is True, because Available depends on it.
+func (e managedEtcd) faultTolerance(p *plan.Plan, problems string) conditions.Result {
+	reason, messages := controlplanev1.HealthyReason, []string{}
+	switch votes := e.Quorum(); {
+	case votes.Healthy < votes.Voting:
+		reason = controlplanev1.DegradedReason
+		messages = append(messages, fmt.Sprintf("%d of %d etcd members are ready, and quorum requires %d",
+			votes.Healthy, votes.Voting, votes.Needed()))
+	case e.RetainedEtcdSize() == 1 && e.SpecReplicas() > 1:
+		messages = append(messages, "etcd has one member, as before the hibernation; "+
+			"set spec.storage.etcd.replicas to 3 to tolerate a failure")
+	case votes.Voting > 1 && votes.Voting == e.replicas():
+		if found, message := e.sharedFailureDomain(votes); found != "" {
+			reason, messages = found, append(messages, message)
+		}
+	}
+	if p.EtcdStep.Message != "" && (e.MembersListed() || len(p.EtcdStatefulSets) != e.replicas()) {
+		messages = append(messages, p.EtcdStep.Message)
+	} else if reason != controlplanev1.DegradedReason {
+		problems = ""
+	}
+	return conditions.True(reason, strings.Join(messages, "; ")+problems)
+}
+
+// sharedFailureDomain reports a Node or zone that runs a majority of the voters. The results are empty if none does.
+func (e managedEtcd) sharedFailureDomain(votes quorum.Votes) (reason, message string) {
+	nodes, zones := map[string][]string{}, map[string][]string{}
+	for _, m := range e.MembersWhere(func(m *state.Member) bool { return m.Ready() && e.mayVote(m, etcd.Step{}) }) {
+		node, zone := m.Pod.Spec.NodeName, e.Etcd.Zones[m.Pod.Spec.NodeName]
+		nodes[node], zones[zone] = append(nodes[node], m.Pod.Name), append(zones[zone], m.Pod.Name)
+	}
+	for _, domains := range []struct {
+		kind, reason string
+		pods         map[string][]string
+	}{{"Node", controlplanev1.MajorityOnOneNodeReason, nodes}, {"Zone", controlplanev1.MajorityInOneZoneReason, zones}} {
+		for name, pods := range domains.pods {
+			if name != "" && len(pods) >= votes.Needed() {
+				return domains.reason, fmt.Sprintf("%s %.253q runs %d of %d etcd members (%s), so its failure would stop "+
+					"the API; see %s", domains.kind, name, len(pods), votes.Voting, strings.Join(pods, ", "), docs.EtcdRebalancing)
+			}
+		}
+	}
+	return "", ""
 }
 
 // lastDeletedClaim returns the name of a deleted claim if no voting member has an intact one, and "" otherwise.

@@ -37,6 +37,7 @@ func (e managedEtcd) nextMembershipStep(p *plan.Plan, members []*state.Member) e
 	for i, m := range members {
 		cluster.Members[i].Outdated = m.StatefulSet != nil && !desired.SameTemplate(m.StatefulSet, p.EtcdStatefulSets[i])
 		p.Requeue(m.EvictionTimeLeft(e.Now))
+		p.Requeue(cluster.Members[i].NextTimeout(e.Now))
 	}
 	return cluster.Next()
 }
@@ -47,7 +48,7 @@ func (e managedEtcd) planMembershipStep(p *plan.Plan, members []*state.Member) {
 	change := func(reason, format string, args ...any) {
 		action := plan.MemberChange{Kind: step.Kind, PeerURL: e.peerURL(m.Ordinal)}
 		if m.Entry != nil {
-			action.ID = m.Entry.ID
+			action.ID, action.Successor = m.Entry.ID, successor(m, members)
 		}
 		p.AddWithEvent(condition, plan.Eventf(reason, format, args...), action)
 		p.Requeue(membershipRetryInterval)
@@ -79,6 +80,17 @@ func (e managedEtcd) planMembershipStep(p *plan.Plan, members []*state.Member) {
 		e.finishRecovery(p, m)
 	case etcd.None, etcd.Wait, etcd.Roll: // planStatefulSets performs Roll.
 	}
+}
+
+// successor returns the ID of another ready voter, or 0. A leadership transfer to a member that is down blocks writes.
+func successor(leader *state.Member, members []*state.Member) uint64 {
+	var id uint64
+	for _, m := range members {
+		if m != leader && m.Ready() && m.Entry != nil && !m.Entry.Learner && (id == 0 || m.LostReason() == "") {
+			id = m.Entry.ID
+		}
+	}
+	return id
 }
 
 // deleteRemovedMember deletes the StatefulSet last, because it carries the mark that permits deleting the volume.

@@ -71,19 +71,22 @@ func (e managedEtcd) applyStatefulSets(p *plan.Plan, spec desired.Etcd, members 
 }
 
 // selectMemberToUpdate returns the one member that may get the desired pod template in this reconcile, or nil.
+// It also plans the disruption budget, which must permit that restart.
 func (e managedEtcd) selectMemberToUpdate(p *plan.Plan, spec desired.Etcd, members []*state.Member) *state.Member {
+	var updated *state.Member
 	switch {
 	case e.ScaledToZero(): // A new template cannot be tested while no pod runs.
 	case len(members) == 1 && spec.Members == 1 && !members[0].Stopped() && e.Annotation(contract.RecoverFromAnnotation) == "":
 		if e.planCanary(p, spec, members[0].StatefulSet, p.EtcdStatefulSets[0]) {
-			return members[0]
+			updated = members[0]
 		}
 	default:
-		if p.EtcdStep = e.nextMembershipStep(p, members); p.EtcdStep.Kind == etcd.Roll {
-			return memberAt(members, p.EtcdStep.Ordinal)
-		}
+		p.EtcdStep = e.nextMembershipStep(p, members)
 	}
-	return nil
+	if e.planDisruptionBudget(p, members); p.EtcdStep.Kind == etcd.Roll {
+		return memberAt(members, p.EtcdStep.Ordinal)
+	}
+	return updated
 }
 
 // planCanary tests a changed pod template in a separate Deployment, and reports whether the template may be applied.

@@ -79,7 +79,7 @@ func TestEtcd_RollsOneMemberAtATime(t *testing.T) {
 	s := states.Available(t, members(3))
 	s.ControlPlane.Spec.Storage.Etcd.Image = image
 	var steps []string
-	for _, want := range []int{1, 2, 2, 3, 3} {
+	for _, want := range []int{0, 1, 2, 2, 2, 3, 3} {
 		steps = append(steps, matching(s.Advance().Writes, "member")...)
 		s.RunEtcd()
 		assert.Len(t, s.MembersWhere(func(m *state.Member) bool { return m.Pod.Spec.Containers[0].Image == image }), want)

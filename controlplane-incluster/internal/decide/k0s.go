@@ -107,7 +107,7 @@ func runningInputs(s *state.State) string {
 func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (rendering, error) {
 	spec := s.ControlPlane.Spec
 	release, err := desired.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
-	err = cmp.Or(err, desired.CheckIngressChange(spec.Ingress, s.Identity.Endpoint), s.Settings.Err)
+	err = cmp.Or(err, desired.CheckIngressChange(spec.Ingress, s.Identity.Endpoint), s.Settings.Err, s.Settings.ClaimsErr)
 	if err != nil || !store.Usable || p.Endpoint.Endpoint.Host == "" || len(p.Pairs) < len(s.PairSecrets) {
 		return rendering{}, err
 	}
@@ -115,6 +115,10 @@ func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (
 		Names: s.Names(), Settings: spec.ControlPlaneSettings, Release: release, Endpoint: p.Endpoint.Endpoint,
 		Network: s.Cluster.Network, Pairs: p.Pairs, WasStatic: s.K0s.Revision.IsStatic(),
 		Prefix: store.Prefix, Relayed: store.Relayed, DataSource: store.DataSource, External: store.External,
+	}
+	k0s.Replicated = s.SpecReplicas() > 1 || s.K0s.Revision.Replicated()
+	if k0s.SingleNode, err = desired.NeedsSingleNode(s.Settings.Claims, s.SpecReplicas()); err != nil {
+		return rendering{}, err
 	}
 	if k0s.Mounts, err = k0s.MountCopies(s.Settings.Contents); err != nil {
 		return rendering{}, err

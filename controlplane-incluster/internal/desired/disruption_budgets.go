@@ -9,6 +9,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
+// quorumLabel is on etcd pods and in the selector of their budget, but not in the selectors of the StatefulSets.
+// Admission policies match these selectors, and reject a workload that has no more replicas than minAvailable.
+const quorumLabel = "k0smotron.io/quorum"
+
 // K0sDisruptionBudget returns a budget that allows evicting one healthy k0s pod at a time. With a single pod the budget
 // has no effect and is harmless.
 func K0sDisruptionBudget(names Names) *policyv1.PodDisruptionBudget {
@@ -24,6 +28,7 @@ func K0sDisruptionBudget(names Names) *policyv1.PodDisruptionBudget {
 func EtcdDisruptionBudget(names Names, pods []string, minAvailable int) *policyv1.PodDisruptionBudget {
 	budget := disruptionBudget(names, RoleEtcd, names.Etcd())
 	budget.Spec.MinAvailable = new(intstr.FromInt32(int32(minAvailable))) //nolint:gosec // A number of members is small.
+	budget.Spec.Selector.MatchLabels[quorumLabel] = string(RoleEtcd)
 	budget.Spec.Selector.MatchExpressions = []metav1.LabelSelectorRequirement{
 		{Key: appsv1.StatefulSetPodNameLabel, Operator: metav1.LabelSelectorOpIn, Values: pods},
 	}

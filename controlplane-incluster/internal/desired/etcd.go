@@ -157,6 +157,7 @@ func (e Etcd) StatefulSet(provider Provider, member EtcdMember) (*appsv1.Statefu
 		return nil, false, fmt.Errorf("hashing the settings of etcd: %w", err)
 	}
 	template := e.template(provider, quota)
+	template.Labels[quorumLabel] = string(RoleEtcd)
 	rendering, err := json.Marshal(template)
 	if err != nil {
 		return nil, false, fmt.Errorf("encoding the etcd pod template: %w", err)

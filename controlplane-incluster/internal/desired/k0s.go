@@ -85,6 +85,10 @@ type K0s struct {
 	Prefix string
 	// Relayed is true if the API server reaches a multi-member managed etcd through the health sidecar.
 	Relayed bool
+	// SingleNode is the result of [NeedsSingleNode].
+	SingleNode bool
+	// Replicated is true once spec.replicas has exceeded 1. It is never reset, so that scaling down causes no rollout.
+	Replicated bool
 	// WasStatic is the result of [Revision.IsStatic] for the running revision.
 	WasStatic bool
 	// Mounts is the result of [K0s.MountCopies].
@@ -136,7 +140,7 @@ func (k K0s) InputsHash() (string, error) {
 		"1",
 		[]any{
 			settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.externalDatastore() + k.relayHost(), volumes,
-			k.KubeconfigGeneration,
+			k.KubeconfigGeneration, k.SingleNode, k.Replicated,
 		},
 	)
 	if err != nil {
@@ -178,7 +182,7 @@ func (k K0s) Revision(provider Provider, config k0sconfig.Config) (*Revision, er
 	if len(k.External.CA) > 0 {
 		files[fileEtcdCA] = k.External.CA
 	}
-	return k.trustAdminCA(&Revision{Files: files, Template: k.template(provider, config)}), nil
+	return k.withNodeSettings(k.trustAdminCA(&Revision{Files: files, Template: k.template(provider, config)})), nil
 }
 
 // Deployment returns the k0s Deployment for a revision Secret. An old pod stops only after a new pod is ready, so a failed

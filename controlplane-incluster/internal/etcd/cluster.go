@@ -70,6 +70,16 @@ type MemberState struct {
 // isVoter reports whether the member counts toward quorum.
 func (s *MemberState) isVoter() bool { return s.ID != 0 && !s.Learner }
 
+// NextTimeout returns the time until an unready member counts as down or is replaced, or 0. No watch reports either.
+func (s *MemberState) NextTimeout(now time.Time) time.Duration {
+	for _, timeout := range []time.Duration{memberDownGracePeriod, memberReplaceTimeout} {
+		if left := s.DownSince.Add(timeout).Sub(now); left > 0 {
+			return left
+		}
+	}
+	return 0
+}
+
 // Cluster is the observed membership of one etcd cluster.
 type Cluster struct {
 	// Now is the time of the observation.

@@ -26,7 +26,10 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// requestTimeout limits a membership change.
+// forwardedTimeout replaces requestTimeout on a remote host, where each connection takes about six round trips.
+const forwardedTimeout = 15 * time.Second
+
+// requestTimeout limits each call of a [Client].
 const requestTimeout = 3 * time.Second
 
 // Dialer connects to the IP address and port of a pod.
@@ -62,8 +65,11 @@ func (c Client) Change(
 	members []etcd.Member,
 	step plan.MemberChange,
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, access.timeout())
 	defer cancel()
+	if step.Kind == etcd.TransferLeadership {
+		access = access.only(step.PeerURL) // Only the leader accepts this request.
+	}
 	connection, err := c.connect(access)
 	if err != nil {
 		return err
@@ -85,12 +91,13 @@ func (c Client) Change(
 	case etcd.Remove:
 		_, err = connection.MemberRemove(ctx, step.ID)
 	case etcd.TransferLeadership:
-		err = transferLeadership(ctx, connection, current, step.ID)
+		_, err = connection.MoveLeader(ctx, step.Successor)
 	default:
 		return fmt.Errorf("unsupported etcd membership change %s", step.Kind)
 	}
 	for _, retryable := range []error{
-		rpctypes.ErrMemberLearnerNotReady, rpctypes.ErrUnhealthy, rpctypes.ErrMemberNotEnoughStarted, rpctypes.ErrTooManyLearners,
+		rpctypes.ErrMemberLearnerNotReady, rpctypes.ErrUnhealthy, rpctypes.ErrMemberNotEnoughStarted,
+		rpctypes.ErrTooManyLearners, rpctypes.ErrNotLeader,
 	} {
 		if err != nil && errors.Is(rpctypes.Error(err), retryable) {
 			return ErrNotReady
@@ -104,6 +111,8 @@ func (c Client) Change(
 
 // Record reads the cluster identity that a backup stored in etcd. Without one, it only detects the key prefix.
 func (c Client) Record(ctx context.Context, access Access) (*snapshots.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, access.timeout())
+	defer cancel()
 	connection, err := c.connect(access)
 	if err != nil {
 		return nil, err
@@ -171,22 +180,19 @@ func (c Client) connect(access Access) (*clientv3.Client, error) {
 	return connection, nil
 }
 
-// transferLeadership makes another voter the leader. Only the current leader accepts this request.
-func transferLeadership(ctx context.Context, connection *clientv3.Client, members []etcd.Member, leader uint64) error {
-	for _, endpoint := range connection.Endpoints() {
-		status, err := connection.Status(ctx, endpoint)
-		if err != nil || status.Header.MemberId != leader {
-			continue
-		}
-		connection.SetEndpoints(endpoint)
-		for _, member := range members {
-			if member.ID != leader && !member.Learner {
-				if _, err = connection.MoveLeader(ctx, member.ID); err == nil {
-					return nil
-				}
-			}
-		}
-		return err
+func (a Access) timeout() time.Duration {
+	if a.Dial != nil {
+		return forwardedTimeout
 	}
-	return ErrNotReady
+	return requestTimeout
+}
+
+// only restricts the access to the member with a peer URL.
+func (a Access) only(peerURL string) Access {
+	a.Addresses = maps.Clone(a.Addresses)
+	maps.DeleteFunc(a.Addresses, func(address, _ string) bool {
+		host, _, _ := net.SplitHostPort(address)
+		return etcd.URL(host, etcd.PeerPort) != peerURL
+	})
+	return a
 }

@@ -3,6 +3,7 @@
 package etcdclient_test
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"net"
@@ -82,7 +83,17 @@ func TestEtcdClient_ChangesMembersWithoutLosingData(t *testing.T) {
 		Kind: etcd.Remove, ID: named("m2").ID,
 	}), "an outdated member list must be rejected")
 
-	change(etcd.TransferLeadership, plan.MemberChange{ID: named("m0").ID})
+	// On a distant host, connecting takes longer than a whole local request may.
+	distant, leader := access(), strings.TrimPrefix(members[0].Endpoint, "https://")
+	distant.Addresses[leader] = leader
+	distant.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		assert.Equal(t, leader, address)
+		time.Sleep(4 * time.Second)
+		return (&net.Dialer{}).DialContext(ctx, network, address)
+	}
+	require.NoError(t, client.Change(t.Context(), distant, list(), plan.MemberChange{
+		Kind: etcd.TransferLeadership, PeerURL: etcd.URL("127.0.0.1", etcd.PeerPort), Successor: named("m1").ID,
+	}))
 	assert.False(t, named("m0").Leader)
 	change(etcd.Remove, plan.MemberChange{ID: named("m0").ID})
 	members[0].Stop()

@@ -54,6 +54,8 @@ type MemberChange struct {
 	Kind    etcd.Kind
 	PeerURL string
 	ID      uint64
+	// Successor is the ID of the member that takes over the leadership.
+	Successor uint64
 }
 
 // Initialize records the identity of the cluster and publishes its endpoint. It is skipped if any step has failed.

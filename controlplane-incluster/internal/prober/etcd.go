@@ -20,6 +20,8 @@ import (
 const (
 	// etcdProbeTimeout limits each request. If a NetworkPolicy blocks the manager, every request takes this long.
 	etcdProbeTimeout = 2 * time.Second
+	// forwardedProbeTimeout replaces etcdProbeTimeout on a remote host, where a request takes about five round trips.
+	forwardedProbeTimeout = 4 * time.Second
 	// etcdProbesToSkip is the number of probes that are skipped after no member has responded.
 	etcdProbesToSkip = 3
 	// maxProbedMembers limits the duration of a probe if many pods have the labels of etcd.
@@ -70,15 +72,18 @@ func (p *etcdProbe) run(ctx context.Context, client *http.Client, addresses []st
 }
 
 func podClient(dial etcdclient.Dialer) *http.Client {
+	timeout := etcdProbeTimeout
+	if dial != nil {
+		timeout = forwardedProbeTimeout
+	}
 	return &http.Client{
+		Timeout:       timeout,
 		Transport:     &http.Transport{DialContext: dial, DisableKeepAlives: true, MaxResponseHeaderBytes: etcdclient.MaxResponse},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
 func getReport(ctx context.Context, client *http.Client, url string) (etcd.Report, error) {
-	ctx, cancel := context.WithTimeout(ctx, etcdProbeTimeout)
-	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
 		return etcd.Report{}, err

@@ -4,10 +4,12 @@ package prober
 
 import (
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -22,4 +24,15 @@ func TestGetReport_LimitsResponseSize(t *testing.T) {
 	defer pod.Close()
 	_, err := getReport(t.Context(), pod.Client(), pod.URL)
 	require.ErrorIs(t, err, limits.ErrTooLarge)
+}
+
+func TestGetReport_WaitsForDistantHost(t *testing.T) {
+	t.Parallel()
+	pod := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		time.Sleep(etcdProbeTimeout + time.Second/4)
+		_, _ = io.WriteString(w, "{}")
+	}))
+	defer pod.Close()
+	_, err := getReport(t.Context(), podClient((&net.Dialer{}).DialContext), pod.URL)
+	require.NoError(t, err)
 }

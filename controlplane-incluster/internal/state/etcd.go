@@ -27,6 +27,8 @@ type Etcd struct {
 	// Members has an entry for every ordinal that has a Kubernetes object or is in etcd's member list, in order.
 	Members []*Member
 	Pods    []corev1.Pod
+	// Zones maps the Nodes of the pods to their zones, where known. It is only read while three or more pods are ready.
+	Zones map[string]string
 	// PodWarning explains why a StatefulSet cannot create its pod, for example because of a quota.
 	PodWarning       string
 	ServerSecret     *corev1.Secret
@@ -53,6 +55,20 @@ type Member struct {
 
 // Ready reports whether the member's pod is ready.
 func (m *Member) Ready() bool { return m.Pod != nil && PodReady(m.Pod) }
+
+// RestartPending reports whether the pod template has changed while Kubernetes still reports the pod as ready.
+func (m *Member) RestartPending() bool {
+	return m.StatefulSet != nil && desired.EtcdRollingOut(m.StatefulSet) &&
+		m.Pod != nil && PodCondition(m.Pod, corev1.PodReady).Status == corev1.ConditionTrue
+}
+
+// NotRunning reports whether the pod is missing, pending or terminating, or its etcd container is not running.
+func (m *Member) NotRunning() bool {
+	return m.Pod == nil || m.Pod.DeletionTimestamp != nil || m.Pod.Status.Phase == corev1.PodPending ||
+		slices.ContainsFunc(m.Pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+			return c.Name == desired.ContainerEtcd && c.State.Running == nil
+		})
+}
 
 // Membership returns the record on the member's StatefulSet, or the zero value.
 func (m *Member) Membership() stored.MembershipRecord {

@@ -61,6 +61,9 @@ func (s *State) K0sReplicas() int32 {
 	if s.ScaledToZero() {
 		return 0
 	}
+	if s.K0s.Revision.SingleNode() {
+		return 1 // Several pods that must share a Node could never be drained one at a time.
+	}
 	return max(1, s.SpecReplicas())
 }
 

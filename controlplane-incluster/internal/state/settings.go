@@ -20,6 +20,9 @@ type Settings struct {
 	Draft desired.Draft
 	// Contents are the referenced Secrets and ConfigMaps.
 	Contents desired.Contents
+	// Claims are the PVCs that the k0s pods mount, by name. A missing one is nil. ClaimsErr is set if a read failed.
+	Claims    map[string]*corev1.PersistentVolumeClaim
+	ClaimsErr error
 	// MountCopies are the copies of mounts for all revisions.
 	MountCopies     []corev1.Secret
 	ManifestsSecret *corev1.Secret

@@ -51,6 +51,8 @@ type InputsRecord struct {
 	Secret string `json:"secret,omitempty"`
 	// KubeconfigGeneration on a k0s pod is the generation of the kubeconfigs that the pod accepts.
 	KubeconfigGeneration string `json:"kubeconfigGeneration,omitempty"`
+	// Replicated on a k0s pod is true if the control plane has ever had several replicas.
+	Replicated bool `json:"replicated,omitempty"`
 	// CAExpiry on an etcd pod restarts the pod when the etcd CA certificate is renewed.
 	CAExpiry string `json:"caExpiry,omitempty"`
 }

@@ -26,7 +26,7 @@ func TestFormats(t *testing.T) {
 		Forced: true, Template: template,
 	})
 	testenv.GoldenRecord(t, stored.Inputs, stored.InputsRecord{
-		SettingsHash: "1-ab", Secret: "audit", KubeconfigGeneration: "2", CAExpiry: "2036-01-01T00:00:00Z",
+		SettingsHash: "1-ab", Secret: "audit", KubeconfigGeneration: "2", Replicated: true, CAExpiry: "2036-01-01T00:00:00Z",
 	})
 	testenv.GoldenRecord(t, stored.Membership, stored.MembershipRecord{Start: stored.Stopped, Leaving: true})
 	testenv.GoldenRecord(t, stored.MovedData, stored.MovedDataRecord{Snapshot: "tiger/a.db", Source: "uid"})

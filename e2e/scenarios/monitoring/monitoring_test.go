@@ -37,6 +37,9 @@ func TestMain(m *testing.M) {
 	os.Exit(framework.Run(m, &lab, "bootstrap", "controlplane-incluster", "controlplane-machines"))
 }
 
+// unexpected excludes the alert that is correct for three etcd members on the only node of the lab.
+const unexpected = `alertname!="K0smotronEtcdMajorityOnOneNode"`
+
 // Each step breaks the cluster, waits for the alert and follows its runbook. The worker's join is blocked from the start.
 func TestHosted(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
@@ -48,6 +51,7 @@ func TestHosted(t *testing.T) {
 		framework.Patch("K0sWorkerConfigTemplate", `{spec: {template: {spec: {preK0sCommands: [ls /run/allow-join]}}}}`))
 	cluster.Step(t, "Components", func(t *testing.T, c framework.Cluster) {
 		p.waitFor(t, of(c, "k0smotron_controlplane_etcd_healthy_members")+" == 3", 1)
+		p.waitFor(t, of(c, "ALERTS", `alertname="K0smotronEtcdMajorityOnOneNode"`, `shortened=""`), 1)
 		p.checkComponents(t, c, "etcd", "etcd", "etcd")
 		c.BackUp(t)
 	})
@@ -60,7 +64,7 @@ func TestHosted(t *testing.T) {
 		c.BackUp(step)
 	})
 	cluster.Step(t, "StoppedEtcd", p.stoppedEtcd)
-	cluster.Step(t, "AlertsClear", func(t *testing.T, c framework.Cluster) { p.waitFor(t, of(c, "ALERTS"), 0) })
+	cluster.Step(t, "AlertsClear", func(t *testing.T, c framework.Cluster) { p.waitFor(t, of(c, "ALERTS", unexpected), 0) })
 	cluster.Step(t, "Dashboards", p.dashboards)
 	cluster.Step(t, "Hibernation", p.hibernation)
 	cluster.Step(t, "Deletion", func(t *testing.T, c framework.Cluster) {
@@ -114,7 +118,7 @@ func TestMachines(t *testing.T) {
 	p.waitFor(t, of(cluster, "k0smotron_controlplane_condition", `type="Available"`, `status="True"`), 1)
 	p.waitFor(t, of(cluster, "k0smotron_controlplane_etcd_healthy_members")+" == 1", 1)
 	p.waitFor(t, of(cluster, "k0smotron_bootstrap_machines", `state="Joined"`)+" == 1", 1)
-	assert.Empty(t, p.since(t, p.started, of(cluster, "ALERTS", `alertstate="firing"`)))
+	assert.Empty(t, p.since(t, p.started, of(cluster, "ALERTS", unexpected, `alertstate="firing"`)))
 }
 
 // of returns a selector for the series of a cluster.
@@ -170,7 +174,7 @@ func (p prometheus) blockedJoin(t *testing.T, cluster framework.Cluster) {
 	_, err := lab.Exec(t, machine, "touch", "/run/allow-join")
 	require.NoError(t, err)
 	p.waitFor(t, of(cluster, "k0smotron_bootstrap_machines", `state="Joined"`)+" == 1", 1)
-	p.waitFor(t, of(cluster, "ALERTS"), 0)
+	p.waitFor(t, of(cluster, "ALERTS", unexpected), 0)
 }
 
 // healthyRollout also checks the shortened rules, because a rollout ends before any shipped rule could fire.
@@ -181,8 +185,8 @@ func (p prometheus) healthyRollout(t *testing.T, cluster framework.Cluster) {
 	cluster.WaitForCondition(t, rollingOut.With("True"), timeout)
 	cluster.WaitForCondition(t, rollingOut.With("False"), timeout)
 	time.Sleep(50 * time.Second) // One scrape interval and the shortened duration.
-	t.Logf("pending alerts: %d", len(p.since(t, start, of(cluster, "ALERTS"))))
-	assert.Empty(t, p.since(t, start, of(cluster, "ALERTS", `alertstate="firing"`)))
+	t.Logf("pending alerts: %d", len(p.since(t, start, of(cluster, "ALERTS", unexpected))))
+	assert.Empty(t, p.since(t, start, of(cluster, "ALERTS", unexpected, `alertstate="firing"`)))
 }
 
 func (p prometheus) stoppedEtcd(t *testing.T, cluster framework.Cluster) {
@@ -266,5 +270,5 @@ func (p prometheus) hibernation(t *testing.T, cluster framework.Cluster) {
 	patch(t, cluster, `{replicas: 0}`)
 	p.waitFor(t, of(cluster, "k0smotron_controlplane_condition", `type="Available"`, `status="False"`), 1)
 	time.Sleep(15 * time.Second) // Several rule evaluations.
-	assert.Empty(t, p.since(t, start, of(cluster, "ALERTS")), "no alert may be pending")
+	assert.Empty(t, p.since(t, start, of(cluster, "ALERTS", unexpected)), "no alert may be pending")
 }

@@ -440,6 +440,7 @@ spec:
         k0smotron.io/inputs: '{"v":1,"caExpiry":"0001-01-01T00:00:00Z"}'
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+        k0smotron.io/quorum: etcd
         k0smotron.io/role: etcd
         team: cats
     spec:

@@ -413,6 +413,7 @@ spec:
         k0smotron.io/inputs: '{"v":1,"caExpiry":"0001-01-01T00:00:00Z"}'
       labels:
         cluster.x-k8s.io/cluster-name: tiger
+        k0smotron.io/quorum: etcd
         k0smotron.io/role: etcd
     spec:
       automountServiceAccountToken: false
