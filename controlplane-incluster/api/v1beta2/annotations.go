@@ -20,3 +20,7 @@ const (
 	// AbandonHostAnnotation completes a deletion without cleaning up an unreachable remote host.
 	AbandonHostAnnotation = "k0smotron.io/abandon-host"
 )
+
+// MovedAwayAnnotation on an etcd PVC is the UID of the control plane that uploaded its data for a move. The provider sets
+// it, and users remove it to start from that data again.
+const MovedAwayAnnotation = "k0smotron.io/moved-away"

@@ -69,7 +69,7 @@ func unblockMove(s *state.State, p *plan.Plan, snapshot string) {
 				Object:          m.Volume.Claim,
 				RemoveFinalizer: contract.DataFinalizer,
 				SetAnnotations: map[string]string{
-					contract.MovedAwayAnnotation: string(cmp.Or(m.Volume.MovedBy, s.ControlPlane.UID)),
+					controlplanev1.MovedAwayAnnotation: string(cmp.Or(m.Volume.MovedBy, s.ControlPlane.UID)),
 				},
 			})
 		}
@@ -107,7 +107,7 @@ func moveTargetBlocker(s *state.State) string {
 	}
 	return "The control plane was moved here with snapshot " + s.MoveSnapshot() + ", but PersistentVolumeClaim " + claims +
 		" also contains data of this cluster. If the snapshot is newer, delete the claim. If the claim is newer, remove " +
-		"the annotations " + contract.MoveAnnotation + " and " + stored.MovedData.Key
+		"the annotations " + controlplanev1.MoveAnnotation + " and " + stored.MovedData.Key
 }
 
 // MoveCondition reports the progress of a move at its source.
@@ -116,7 +116,7 @@ func MoveCondition(s *state.State) conditions.Result {
 		return conditions.False(
 			controlplanev1.MovingReason,
 			"Stopped for a move, and all data is in the bucket; run clusterctl move. "+
-				"To cancel, remove the annotation "+contract.MoveAnnotation+", but only if clusterctl has not moved the cluster",
+				"To cancel, remove the annotation "+controlplanev1.MoveAnnotation+", but only if clusterctl has not moved the cluster",
 		)
 	}
 	if problem := bucketSecretsProblem(s); problem != "" {

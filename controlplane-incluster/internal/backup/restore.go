@@ -15,7 +15,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -133,9 +132,9 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 	// A terminating pod on a partitioned Node may still serve its own data.
 	othersRunning := s.AnyMember(func(m *state.Member) bool { return m != r.Target && (m.Enabled() || m.Pod != nil) })
 	switch job := s.Backup.RestoreJob; {
-	case !s.IsNew() && s.Annotation(contract.RecoverFromAnnotation) != name:
+	case !s.IsNew() && s.Annotation(controlplanev1.RecoverFromAnnotation) != name:
 		p.Add(etcdHealthy, plan.PatchMetadata{
-			Object: s.ControlPlane, SetAnnotations: map[string]string{contract.RecoverFromAnnotation: name},
+			Object: s.ControlPlane, SetAnnotations: map[string]string{controlplanev1.RecoverFromAnnotation: name},
 		})
 	case job != nil && job.Status.Succeeded > 0 || slices.ContainsFunc(r.pods(s), jobs.Succeeded):
 		next := state.VolumeSurvivor
@@ -184,8 +183,8 @@ func deleteCanceledTarget(s *state.State, p *plan.Plan, m *state.Member) {
 	for _, pod := range restorePods(s, m) {
 		p.Delete(etcdHealthy, jobOf(&pod), cause)
 	}
-	if s.Annotation(contract.RecoverFromAnnotation) == s.Names().EtcdMember(m.Ordinal) {
-		p.Add(etcdHealthy, plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: contract.RecoverFromAnnotation})
+	if s.Annotation(controlplanev1.RecoverFromAnnotation) == s.Names().EtcdMember(m.Ordinal) {
+		p.Add(etcdHealthy, plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: controlplanev1.RecoverFromAnnotation})
 	}
 	// A new cluster that now starts empty reuses the StatefulSet. A restore of another snapshot would wait for it to stop.
 	if m.StatefulSet != nil && (!s.IsNew() || ActiveRestore(s) != nil) {

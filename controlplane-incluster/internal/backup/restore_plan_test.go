@@ -150,7 +150,7 @@ func TestMove_TargetStartsOnlyFromSnapshot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := withoutVolumes(t)
-			s.ControlPlane.Annotations[contract.MoveAnnotation] = ""
+			s.ControlPlane.Annotations[controlplanev1.MoveAnnotation] = ""
 			stored.MovedData.Set(s.ControlPlane, stored.MovedDataRecord{Snapshot: last, Source: "source"})
 			tc.change(s)
 			assert.Equal(t, tc.ordinal, completeRestore(t, s, tc.snapshot).Ordinal)

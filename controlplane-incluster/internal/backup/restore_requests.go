@@ -13,7 +13,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // A K0smotronRestore is evaluated once, when it is first observed. It is accepted only during an outage, and it finishes
@@ -106,7 +105,7 @@ func skipCause(s *state.State, object *controlplanev1.K0smotronRestore) string {
 func finishRequest(s *state.State, p *plan.Plan, cause string) {
 	if s.IsMoveTarget() {
 		// The move annotation is removed first, because on its own it would request another move.
-		p.Add(etcdHealthy, plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: contract.MoveAnnotation},
+		p.Add(etcdHealthy, plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: controlplanev1.MoveAnnotation},
 			plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: stored.MovedData.Key})
 	}
 	record := s.Backup.Restores.Active()

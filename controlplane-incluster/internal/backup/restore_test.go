@@ -19,7 +19,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // restoring returns the state of an initialized control plane whose restore volume exists.
@@ -30,7 +29,7 @@ func restoring() *state.State {
 	}
 	s.ControlPlane.Spec.Backup.ClaimName = "snapshots"
 	s.ControlPlane.Annotations = map[string]string{
-		contract.RecoverFromAnnotation: s.Names().EtcdMember(3),
+		controlplanev1.RecoverFromAnnotation: s.Names().EtcdMember(3),
 	}
 	s.Backup.Restores = catalog.Restores{{Snapshot: "tiger/1.db", Result: controlplanev1.RestoringReason}}
 	s.Etcd.Members = []*state.Member{{Ordinal: 3, Volume: state.Volume{

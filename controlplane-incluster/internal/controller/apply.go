@@ -25,7 +25,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -273,7 +272,7 @@ func (e *executor) initialize(ctx context.Context, recorded identity.Record) err
 			endpoint.Host, endpoint.Port = recorded.Endpoint.Host, recorded.Endpoint.Port
 		}
 		// The cluster has data again, so etcd must no longer start on an empty volume.
-		delete(e.controlPlane.Annotations, contract.ReinitializeAnnotation)
+		delete(e.controlPlane.Annotations, controlplanev1.ReinitializeAnnotation)
 	})
 	if e.controlPlane.ResourceVersion != version {
 		e.changed, e.reconcileAgain = true, true

@@ -10,7 +10,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 const tokenRejected = "Secret token contains a ServiceAccount token"
@@ -34,7 +33,7 @@ func TestBucketSecret_TokenBlocksBackupAndMove(t *testing.T) {
 	env.Create(t, newBackup(f.namespace, "first"))
 	f.expect(controlplanev1.LocationUnavailableReason, tokenRejected)
 
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[controlplanev1.MoveAnnotation] = "" })
 	f.reconcile()
 	f.runDeployment(0)
 	f.reconcile()

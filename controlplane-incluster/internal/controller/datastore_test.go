@@ -17,7 +17,6 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -227,7 +226,7 @@ func TestReinitialize_ReappliesClusterConfig(t *testing.T) {
 
 	f.workload.respond(0, "the request timed out")
 	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations[contract.ReinitializeAnnotation] = storage
+		c.Annotations[controlplanev1.ReinitializeAnnotation] = storage
 	})
 	f.reconcile()
 	assert.NotContains(t, f.secret("identity").Data, desired.KeyStorage, "etcd may start without data")
@@ -248,10 +247,10 @@ func TestReinitialize_CanceledIfDataReturns(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).available()
 	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations[contract.ReinitializeAnnotation] = storage
+		c.Annotations[controlplanev1.ReinitializeAnnotation] = storage
 	})
 	f.reconcile()
 	f.reconcile()
-	assert.NotContains(t, f.controlPlane.Annotations, contract.ReinitializeAnnotation)
+	assert.NotContains(t, f.controlPlane.Annotations, controlplanev1.ReinitializeAnnotation)
 	assert.Equal(t, storage, string(f.secret("identity").Data["storage"]))
 }

@@ -22,7 +22,6 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -211,13 +210,13 @@ func TestEtcd_RecoversFromSurvivor(t *testing.T) {
 	assert.Contains(t, condition.Message, "#etcd-quorum-lost")
 
 	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations[contract.RecoverFromAnnotation] = survivor.Name
+		c.Annotations[controlplanev1.RecoverFromAnnotation] = survivor.Name
 	})
 	f.reconcile()
 	assert.Contains(
 		t,
 		f.controlPlane.Annotations,
-		contract.RecoverFromAnnotation,
+		controlplanev1.RecoverFromAnnotation,
 		"an outdated member list must not cancel the recovery",
 	)
 	members.members = nil
@@ -259,7 +258,7 @@ func TestEtcd_RecoversFromSurvivor(t *testing.T) {
 	assert.Equal(t, 2, strings.Count(fmt.Sprint(testenv.Events(t, env.Client, f.controlPlane)), "EtcdMemberAbandoned: "))
 	want[survivor.Name] = "1"
 	assert.Equal(t, want, startModes())
-	assert.NotContains(t, f.controlPlane.Annotations, contract.RecoverFromAnnotation)
+	assert.NotContains(t, f.controlPlane.Annotations, controlplanev1.RecoverFromAnnotation)
 
 	f.removePod(survivor.Name)
 	for range 12 {

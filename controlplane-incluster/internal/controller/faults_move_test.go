@@ -123,11 +123,11 @@ func move(ctx context.Context, environment faults.Environment) error {
 	switch {
 	case has(contract.DeleteForMoveAnnotation):
 		return deleteAtSource(ctx, source)
-	case !has(contract.MoveAnnotation) && !isUp(controlPlane):
+	case !has(controlplanev1.MoveAnnotation) && !isUp(controlPlane):
 		return nil
-	case !has(contract.MoveAnnotation):
+	case !has(controlplanev1.MoveAnnotation):
 		return errors.Join(client.IgnoreAlreadyExists(source.Create(ctx, bucketSecret(controlPlane.Namespace))),
-			annotate(ctx, source, controlPlane, contract.MoveAnnotation, ""))
+			annotate(ctx, source, controlPlane, controlplanev1.MoveAnnotation, ""))
 	case !has(stored.MovedData.Key):
 		return nil
 	case !isPaused(ctx, source):

@@ -51,7 +51,7 @@ func (f *fixture) moveToTarget() *fixture {
 	target := newFixture(f.t, inBucket, func(c *controlplanev1.K0smotronControlPlane) {
 		c.Annotations = map[string]string{}
 		for _, name := range []string{
-			identity.Annotation, contract.MoveAnnotation, stored.MovedData.Key,
+			identity.Annotation, controlplanev1.MoveAnnotation, stored.MovedData.Key,
 		} {
 			c.Annotations[name] = f.controlPlane.Annotations[name]
 		}
@@ -78,7 +78,7 @@ func TestMove_WithoutSnapshotStartsNoEmptyCluster(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).available().moveToTarget()
 	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		delete(c.Annotations, contract.MoveAnnotation)
+		delete(c.Annotations, controlplanev1.MoveAnnotation)
 		delete(c.Annotations, stored.MovedData.Key)
 	})
 	f.reconcile()
@@ -92,7 +92,7 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	f.ensureEmptyBucketSecret()
 	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
 	f.etcdPod(corev1.ConditionTrue)
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[controlplanev1.MoveAnnotation] = "" })
 	f.reconcile()
 	assert.Zero(t, *f.deployment().Spec.Replicas)
 	assert.Empty(t, f.jobs(), "the snapshot must wait for the API server to stop")
@@ -132,18 +132,18 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 		target.reconcile()
 	}
 	assert.EqualValues(t, 1, *target.etcdSet().Spec.Replicas)
-	assert.NotContains(t, target.controlPlane.Annotations, contract.MoveAnnotation)
+	assert.NotContains(t, target.controlPlane.Annotations, controlplanev1.MoveAnnotation)
 	assert.NotContains(t, target.controlPlane.Annotations, stored.MovedData.Key)
 	assert.EqualValues(t, 1, *target.deployment().Spec.Replicas)
 
 	// Canceling the move restarts the control plane at the source.
 	stopped := f.deployment()
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.MoveAnnotation) })
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, controlplanev1.MoveAnnotation) })
 	f.reconcile()
 	assert.NotContains(t, f.controlPlane.Annotations, stored.MovedData.Key, "the snapshot must not be reused")
 	assert.True(t, f.moveBlocked())
 	assert.Contains(t, f.etcdClaim().Finalizers, contract.DataFinalizer)
-	assert.NotContains(t, f.etcdClaim().Annotations, contract.MovedAwayAnnotation)
+	assert.NotContains(t, f.etcdClaim().Annotations, controlplanev1.MovedAwayAnnotation)
 	f.runDeployment(1)
 	f.reconcile()
 	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
@@ -158,7 +158,7 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 		}
 		return c.Get(ctx, key, object, options...)
 	}})
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[controlplanev1.MoveAnnotation] = "" })
 	f.reconcile()
 	f.runDeployment(0)
 	f.reconcile()
@@ -182,12 +182,12 @@ func TestMove_TakesNewSnapshotForRecreatedDeployment(t *testing.T) {
 	}
 	for previousMoves := range 2 {
 		recreateDeployment()
-		f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
+		f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[controlplanev1.MoveAnnotation] = "" })
 		f.reconcile()
 		f.runDeployment(0)
 		f.reconcile()
 		assert.Len(t, f.jobs(), previousMoves+1)
-		f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.MoveAnnotation) })
+		f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, controlplanev1.MoveAnnotation) })
 		f.reconcile()
 		f.runDeployment(1)
 		f.reconcile()

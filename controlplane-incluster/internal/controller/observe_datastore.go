@@ -25,7 +25,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -96,7 +95,7 @@ func (r *Reconciler) readEtcd(ctx context.Context, s *state.State) error {
 	}
 	if s.ReinitializeBlocked() {
 		// Keep protecting the data. The annotation contains the storage ID that RecordedIdentity has cleared.
-		s.Identity.Storage = s.Annotation(contract.ReinitializeAnnotation)
+		s.Identity.Storage = s.Annotation(controlplanev1.ReinitializeAnnotation)
 	}
 	s.Etcd.DisruptionBudget, err = findChild[policyv1.PodDisruptionBudget](ctx, s, s.Names().Etcd(), r.Client)
 	if err != nil {

@@ -188,7 +188,7 @@ func TestMove_RecreatedSourceWaitsForOverride(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	claim := f.createClaim()
-	env.Change(t, claim, func() { claim.Annotations = map[string]string{contract.MovedAwayAnnotation: "earlier"} })
+	env.Change(t, claim, func() { claim.Annotations = map[string]string{controlplanev1.MovedAwayAnnotation: "earlier"} })
 	f.reconcile()
 	assert.Equal(
 		t,

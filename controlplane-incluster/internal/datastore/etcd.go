@@ -18,7 +18,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -50,7 +49,7 @@ func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
 		Claim:        e.SmallestClaim(),
 		CurrentImage: e.currentImage(),
 		ForceRollout: e.forceRollout(),
-		Reinitialize: !e.Initialized() && e.Annotation(contract.ReinitializeAnnotation) != "",
+		Reinitialize: !e.Initialized() && e.Annotation(controlplanev1.ReinitializeAnnotation) != "",
 		CAExpiry:     ca.Certificate.NotAfter,
 	}
 	p.EtcdReplicas = spec.Members

@@ -14,7 +14,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
 	"github.com/k0smotron/k0smotron/shared/quorum"
 )
@@ -127,9 +126,9 @@ func (e managedEtcd) noQuorumMessage(p *plan.Plan, problems string) string {
 		return waiting + "; " + p.EtcdStep.Message
 	case votes.Voting <= 1:
 		return waiting
-	case e.Annotation(contract.ReinitializeAnnotation) == e.Identity.Storage:
+	case e.Annotation(controlplanev1.ReinitializeAnnotation) == e.Identity.Storage:
 		return waiting + "; reinitializing an etcd with several members also requires the annotation " +
-			contract.RecoverFromAnnotation + ", see " + docs.Reinitialize
+			controlplanev1.RecoverFromAnnotation + ", see " + docs.Reinitialize
 	}
 	message := fmt.Sprintf("etcd has no quorum (%d of %d members ready, %d required)%s",
 		votes.Healthy, votes.Voting, votes.Needed(), problems)

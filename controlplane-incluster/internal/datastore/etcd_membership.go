@@ -5,12 +5,12 @@ package datastore
 import (
 	"time"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // This file adds, replaces and removes etcd members and deletes their volumes. etcd.Cluster.Next selects one step per
@@ -114,8 +114,8 @@ func (e managedEtcd) finishRecovery(p *plan.Plan, m *state.Member) {
 	p.AddWithEvent(condition, plan.Event{Reason: plan.EtcdMemberResumed, Message: p.EtcdStep.Message},
 		transition(m, state.VolumeActive, "")...)
 	// Remove the annotation last: without it, a single-member etcd gets no further membership steps.
-	if e.HasAnnotation(contract.RecoverFromAnnotation) {
-		p.Add(condition, plan.PatchMetadata{Object: e.ControlPlane, RemoveAnnotation: contract.RecoverFromAnnotation})
+	if e.HasAnnotation(controlplanev1.RecoverFromAnnotation) {
+		p.Add(condition, plan.PatchMetadata{Object: e.ControlPlane, RemoveAnnotation: controlplanev1.RecoverFromAnnotation})
 	}
 	p.Requeue(membershipRetryInterval)
 }

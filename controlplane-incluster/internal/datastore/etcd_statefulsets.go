@@ -10,13 +10,13 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/utils/ptr"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // desiredMembers returns the members that need a StatefulSet.
@@ -76,7 +76,7 @@ func (e managedEtcd) selectMemberToUpdate(p *plan.Plan, spec desired.Etcd, membe
 	var updated *state.Member
 	switch {
 	case e.ScaledToZero(): // A new template cannot be tested while no pod runs.
-	case len(members) == 1 && spec.Members == 1 && !members[0].Stopped() && e.Annotation(contract.RecoverFromAnnotation) == "":
+	case len(members) == 1 && spec.Members == 1 && !members[0].Stopped() && e.Annotation(controlplanev1.RecoverFromAnnotation) == "":
 		if e.planCanary(p, spec, members[0].StatefulSet, p.EtcdStatefulSets[0]) {
 			updated = members[0]
 		}

@@ -17,7 +17,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -134,7 +133,7 @@ func TestEtcd_CanceledRecoveryRestartsMembers(t *testing.T) {
 		return *spec.Replicas == 1 && !desired.ForcesNewCluster(&corev1.Pod{Spec: spec.Template.Spec})
 	}
 	s.LoseQuorum()
-	s.ControlPlane.Annotations[contract.RecoverFromAnnotation] = s.Names().EtcdMember(2)
+	s.ControlPlane.Annotations[controlplanev1.RecoverFromAnnotation] = s.Names().EtcdMember(2)
 	s.Settle()
 	assert.Empty(t, s.MembersWhere(startsNormally))
 	s.Member(2).Pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{
@@ -143,7 +142,7 @@ func TestEtcd_CanceledRecoveryRestartsMembers(t *testing.T) {
 	}}
 	s.Advance().Expect(states.False(healthy, "or remove it to restart the stopped members"))
 
-	delete(s.ControlPlane.Annotations, contract.RecoverFromAnnotation)
+	delete(s.ControlPlane.Annotations, controlplanev1.RecoverFromAnnotation)
 	for range 8 {
 		s.Advance()
 	}
@@ -190,8 +189,8 @@ func TestEtcd_ReinitializeIgnoresProbeFromBeforeFailure(t *testing.T) {
 	t.Parallel()
 	s := states.Available(t, "")
 	s.LoseQuorum()
-	s.ControlPlane.Annotations[contract.ReinitializeAnnotation] = states.Storage
+	s.ControlPlane.Annotations[controlplanev1.ReinitializeAnnotation] = states.Storage
 	assert.NotContains(t, s.Settle(), "Initialize")
-	assert.Contains(t, s.ControlPlane.Annotations, contract.ReinitializeAnnotation)
+	assert.Contains(t, s.ControlPlane.Annotations, controlplanev1.ReinitializeAnnotation)
 	assert.NotContains(t, s.IdentitySecret.Data, desired.KeyStorage)
 }

@@ -20,7 +20,7 @@ const memberReplaceTimeout = 5 * time.Minute
 // memberDownGracePeriod is how long a pod must be unready before its member counts as down.
 const memberDownGracePeriod = time.Minute
 
-// recoverFromAnnotation repeats contract.RecoverFromAnnotation. Importing that package would link a Kubernetes client
+// recoverFromAnnotation repeats controlplanev1.RecoverFromAnnotation. Importing that package would link a Kubernetes client
 // into the sidecar binary.
 const recoverFromAnnotation = "k0smotron.io/etcd-recover-from"
 

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"k8s.io/apimachinery/pkg/api/resource"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // The quota must be reached before the volume fills up, and must leave space for the copy that defragmentation writes.
@@ -39,5 +39,5 @@ func TestNext_EmptySurvivorNamesRecoveryAnnotation(t *testing.T) {
 	cluster := etcd.Cluster{Replicas: 3, Members: []etcd.MemberState{
 		{Exists: true, Survivor: true, ForceNewCluster: true, Empty: true},
 	}}
-	assert.Contains(t, cluster.Next().Message, contract.RecoverFromAnnotation)
+	assert.Contains(t, cluster.Next().Message, controlplanev1.RecoverFromAnnotation)
 }

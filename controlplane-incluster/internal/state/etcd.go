@@ -12,10 +12,10 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/utils/ptr"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
@@ -190,9 +190,9 @@ func (s *State) NeedsStatefulSet(m *Member) bool {
 	return m.StatefulSet != nil || m.Entry != nil || !s.MembersListed() && s.canStartFrom(m.Volume)
 }
 
-// IsSurvivor reports whether [contract.RecoverFromAnnotation] names the member.
+// IsSurvivor reports whether [controlplanev1.RecoverFromAnnotation] names the member.
 func (s *State) IsSurvivor(m *Member) bool {
-	ordinal, ok := s.Names().EtcdOrdinal(s.Annotation(contract.RecoverFromAnnotation))
+	ordinal, ok := s.Names().EtcdOrdinal(s.Annotation(controlplanev1.RecoverFromAnnotation))
 	return ok && ordinal == m.Ordinal
 }
 

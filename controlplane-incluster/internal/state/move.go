@@ -3,8 +3,8 @@
 package state
 
 import (
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // MoveSnapshot returns the name of the final snapshot taken for a clusterctl move, or "".
@@ -21,7 +21,7 @@ func (s *State) IsMoveTarget() bool {
 
 // IsMoveSource reports whether the user has requested a move to another management cluster.
 func (s *State) IsMoveSource() bool {
-	return s.HasAnnotation(contract.MoveAnnotation) && !s.IsMoveTarget() && !s.ControlPlane.Spec.RemoteHostCluster.IsSet()
+	return s.HasAnnotation(controlplanev1.MoveAnnotation) && !s.IsMoveTarget() && !s.ControlPlane.Spec.RemoteHostCluster.IsSet()
 }
 
 // ReadyToMove reports whether the source of a move has taken and verified its final snapshot.

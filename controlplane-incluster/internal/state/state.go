@@ -27,7 +27,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -239,7 +238,7 @@ func (s *State) DesiredIdentitySecret() *corev1.Secret {
 	if s.Initialized() {
 		s.Constraints().Record(secret)
 	}
-	if token := s.Annotation(contract.AdoptDatabaseAnnotation); token != "" {
+	if token := s.Annotation(controlplanev1.AdoptDatabaseAnnotation); token != "" {
 		secret.Data[instance.KeyAdoptDatabase] = []byte(token)
 	}
 	if members := s.RetainedEtcdSize(); members > 0 {

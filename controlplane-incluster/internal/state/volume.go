@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
@@ -71,7 +72,7 @@ func VolumeOf(claim *corev1.PersistentVolumeClaim) Volume {
 	}
 	return Volume{
 		Claim: claim, State: current, Snapshot: recorded.Snapshot,
-		MovedBy:   types.UID(claim.Annotations[contract.MovedAwayAnnotation]),
+		MovedBy:   types.UID(claim.Annotations[controlplanev1.MovedAwayAnnotation]),
 		Protected: slices.Contains(claim.Finalizers, contract.DataFinalizer), Deleting: !claim.DeletionTimestamp.IsZero(),
 	}
 }

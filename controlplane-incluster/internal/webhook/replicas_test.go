@@ -19,7 +19,6 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -104,7 +103,7 @@ func TestRestore_RejectsUnsafePathsAndChanges(t *testing.T) {
 func TestMove_RequiresBucket(t *testing.T) {
 	t.Parallel()
 	object := serverSideApply(t, applied(env.Namespace(t)))
-	object.SetAnnotations(map[string]string{contract.MoveAnnotation: ""})
+	object.SetAnnotations(map[string]string{controlplanev1.MoveAnnotation: ""})
 	require.ErrorContains(t, env.Client.Update(t.Context(), object), "spec.backup.bucket")
 	created := applied(env.Namespace(t))
 	created.SetAnnotations(object.GetAnnotations())
@@ -128,11 +127,11 @@ func TestUpdate_RejectsUnsafeRequestsByCondition(t *testing.T) {
 	}{
 		"MoveDuringRollout": {
 			state:   metav1.Condition{Type: controlplanev1.RollingOutCondition, Status: metav1.ConditionTrue, Reason: "Test"},
-			request: annotated(contract.MoveAnnotation, ""), wantError: "RollingOut is True",
+			request: annotated(controlplanev1.MoveAnnotation, ""), wantError: "RollingOut is True",
 		},
 		"BucketChangeDuringMove": {
 			state:       stopped(controlplanev1.MovingReason),
-			annotations: map[string]string{contract.MoveAnnotation: "", stored.MovedData.Key: "tiger/last.db"},
+			annotations: map[string]string{controlplanev1.MoveAnnotation: "", stored.MovedData.Key: "tiger/last.db"},
 			request:     func(c plane) { c.Spec.Backup.Bucket.URL = "s3://other" }, wantError: "set it again after the change",
 		},
 	} {

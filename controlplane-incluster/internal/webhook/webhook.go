@@ -23,7 +23,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/manager"
@@ -162,7 +161,7 @@ func (c ControlPlane) ValidateUpdate(
 // validateMovable rejects a move request if the control plane's data cannot be transferred.
 func validateMovable(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
 	cannotPrepare := func(controlPlane *controlplanev1.K0smotronControlPlane) bool {
-		_, moving := controlPlane.Annotations[contract.MoveAnnotation]
+		_, moving := controlPlane.Annotations[controlplanev1.MoveAnnotation]
 		return moving && (controlPlane.Spec.Backup.Bucket.URL == "" || controlPlane.Spec.RemoteHostCluster.IsSet())
 	}
 	if cannotPrepare(before) || !cannotPrepare(after) {
@@ -175,16 +174,16 @@ func validateMovable(before, after *controlplanev1.K0smotronControlPlane) field.
 	if after.Spec.RemoteHostCluster.IsSet() {
 		message = "a control plane on a remote host keeps running during a move; run clusterctl move without this annotation"
 	}
-	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation), message)}
+	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(controlplanev1.MoveAnnotation), message)}
 }
 
 // validateMoveUpdate rejects changes that would make a move impossible to complete or to cancel.
 func validateMoveUpdate(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
-	_, wasMoving := before.Annotations[contract.MoveAnnotation]
-	_, moving := after.Annotations[contract.MoveAnnotation]
+	_, wasMoving := before.Annotations[controlplanev1.MoveAnnotation]
+	_, moving := after.Annotations[controlplanev1.MoveAnnotation]
 	switch {
 	case moving && !wasMoving && conditions.IsTrue(before, controlplanev1.RollingOutCondition):
-		return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation),
+		return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(controlplanev1.MoveAnnotation),
 			"cannot start a move while RollingOut is True, because the old pods could not be restarted; wait for the "+
 				"rollout to finish, or revert the change that triggered it")}
 	case moving && before.Annotations[stored.MovedData.Key] != "" &&
@@ -192,7 +191,7 @@ func validateMoveUpdate(before, after *controlplanev1.K0smotronControlPlane) fie
 		before.Spec.Backup.Name() != after.Spec.Backup.Name():
 		return field.ErrorList{
 			field.Forbidden(field.NewPath("spec", "backup"), "the location cannot change while the snapshot "+
-				"for a move is in "+before.Spec.Backup.Name()+"; remove the annotation "+contract.MoveAnnotation+
+				"for a move is in "+before.Spec.Backup.Name()+"; remove the annotation "+controlplanev1.MoveAnnotation+
 				" first, and set it again after the change"),
 		}
 	}
