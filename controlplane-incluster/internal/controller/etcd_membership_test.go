@@ -99,7 +99,7 @@ func (f *fixture) ensure(object client.Object) {
 // settleMembers reconciles until the membership stops changing, and asserts the number of voters.
 func (f *fixture) settleMembers(members *fakeMembers, want int) {
 	f.t.Helper()
-	for quiet, attempts := 0, 0; quiet < 3; quiet, attempts = quiet+1, attempts+1 {
+	for quiet, attempts := 0, 0; quiet < 4; quiet, attempts = quiet+1, attempts+1 {
 		require.Less(f.t, attempts, 200, "the members never settle: %v", members.members)
 		before := len(members.steps)
 		f.reconcile()
