@@ -17,11 +17,13 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
+	"github.com/k0smotron/k0smotron/shared/testenv/issuers"
 )
 
 // scenarios returns the cases of the golden test.
@@ -263,5 +265,21 @@ func TestSetStatus_ReportsMachinesWithOldCA(t *testing.T) {
 		f := healthyFixture(1, func(f *fixture) { f.Pairs[pki.KubernetesCA] = pair })
 		f.status()
 		assert.Equal(t, status, f.condition(controlplanev1.CertificatesCurrentCondition).Status, age)
+	}
+}
+
+func TestSetStatus_UpdateRenewsOnlyCertificatesOfKnownEtcdCA(t *testing.T) {
+	t.Parallel()
+	created := testenv.Now.AddDate(0, 0, -360)
+	company := issuers.Intermediate(t, created)
+	for name, want := range map[string]metav1.ConditionStatus{"etcd-ca": "True", "Example etcd": "False"} {
+		f := healthyFixture(1, func(f *fixture) {
+			f.Pairs[pki.KubernetesCA] = pki.Pair{Cert: company.PEM}
+			f.Pairs[pki.EtcdCA] = pki.Pair{Cert: company.Issue(t, name, nil, created).PEM}
+			f.State.Machines[0].Created = created
+			records.Machine.Set(f.State.Machines[0].Object, records.Controller{UpdatedAt: testenv.Now})
+		})
+		f.status()
+		assert.Equal(t, want, f.condition(controlplanev1.CertificatesCurrentCondition).Status, name)
 	}
 }
