@@ -26,7 +26,8 @@ func planService(s *state.State, p *plan.Plan) {
 	}
 	// Without its patches, an internal load balancer could become public.
 	patchesFail := s.Settings.Err != nil && !errors.Is(s.Settings.Err, patches.ErrRestricted)
-	if err := endpoint.CheckServiceLB(endpoint.AddedLoadBalancerPorts(service, s.Service), s.ControlPlaneNodes); err != nil {
+	added := endpoint.AddedLoadBalancerPorts(service, s.Service)
+	if err := endpoint.CheckServiceLB(added, s.ControlPlaneNodes); err != nil {
 		p.Block(condition, controlplanev1.InvalidConfigurationReason, err.Error())
 	} else if !patchesFail || s.Service == nil {
 		applyService(s, p, service)

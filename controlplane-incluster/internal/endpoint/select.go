@@ -117,7 +117,8 @@ func (in Input) mismatch() string {
 	switch {
 	case service == nil:
 		return "" // The Service is about to be recreated.
-	case published.Source == desired.SourceNode && !in.NodesUnknown && !slices.Contains(readyHosts(in.Nodes), published.Host):
+	case published.Source == desired.SourceNode && !in.NodesUnknown &&
+		!slices.Contains(readyHosts(in.Nodes), published.Host):
 		return "no Ready node of the management cluster has the endpoint address " + published.Host + ", so machines " +
 			"cannot reach the control plane; assign the address to a node again. In new clusters, use a LoadBalancer or " +
 			"externalAddress to avoid depending on one node"

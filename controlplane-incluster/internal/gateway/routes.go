@@ -86,7 +86,9 @@ func ingress(names desired.Names, spec controlplanev1.IngressSpec, service *core
 	return object
 }
 
-func tlsRoute(names desired.Names, spec controlplanev1.IngressSpec, host string, port corev1.ServicePort) client.Object {
+func tlsRoute(
+	names desired.Names, spec controlplanev1.IngressSpec, host string, port corev1.ServicePort,
+) client.Object {
 	parents := make([]any, 0, len(spec.ParentRefs))
 	for _, ref := range spec.ParentRefs {
 		parent := map[string]any{

@@ -88,7 +88,8 @@ func NetworkPolicies(
 	}
 	// Backup pods keep their egress, so that the allow list does not have to expose the bucket and the cloud's metadata
 	// service to k0s. In Strict mode their API server cannot call webhooks, because they have no health sidecar.
-	jobs := networkPolicy(names, "jobs", metav1.LabelSelectorOpNotIn, string(desired.RoleControlPlane), string(desired.RoleEtcd))
+	jobs := networkPolicy(names, "jobs", metav1.LabelSelectorOpNotIn,
+		string(desired.RoleControlPlane), string(desired.RoleEtcd))
 	return []*networkingv1.NetworkPolicy{k0s, members, jobs}
 }
 

@@ -77,8 +77,10 @@ func podClient(dial etcdclient.Dialer) *http.Client {
 		timeout = forwardedProbeTimeout
 	}
 	return &http.Client{
-		Timeout:       timeout,
-		Transport:     &http.Transport{DialContext: dial, DisableKeepAlives: true, MaxResponseHeaderBytes: etcdclient.MaxResponse},
+		Timeout: timeout,
+		Transport: &http.Transport{
+			DialContext: dial, DisableKeepAlives: true, MaxResponseHeaderBytes: etcdclient.MaxResponse,
+		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

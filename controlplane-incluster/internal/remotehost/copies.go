@@ -92,7 +92,10 @@ func References(s *state.State) []desired.Reference {
 
 // MountedRoles returns the roles of the child Secrets that pods mount.
 func MountedRoles() []desired.Role {
-	return []desired.Role{desired.RoleIdentity, desired.RoleEtcdServer, desired.RoleRevision, desired.RoleMount, desired.RoleManifests, desired.RoleMetrics}
+	return []desired.Role{
+		desired.RoleIdentity, desired.RoleEtcdServer, desired.RoleRevision, desired.RoleMount, desired.RoleManifests,
+		desired.RoleMetrics,
+	}
 }
 
 // SpecReferences returns the user's Secrets that typed fields pass to pods by name.
@@ -107,7 +110,8 @@ func PodReferences(pod corev1.PodSpec) []desired.Reference {
 	for _, secret := range pod.ImagePullSecrets {
 		secrets = append(secrets, secret.Name)
 	}
-	return append(referencesTo(desired.KindSecret, secrets...), referencesTo(desired.KindConfigMap, podConfigMaps(pod)...)...)
+	return slices.Concat(referencesTo(desired.KindSecret, secrets...),
+		referencesTo(desired.KindConfigMap, podConfigMaps(pod)...))
 }
 
 func podConfigMaps(pod corev1.PodSpec) []string {

@@ -31,7 +31,8 @@ func PlanOwner(s *state.State, p *plan.Plan) {
 	owner := Owner(s.Names(), s.Cluster.UID)
 	if live := s.Host.Owner; live != nil {
 		p.AddWithEvent(plan.Required,
-			plan.Eventf(plan.HostAdopted, "Adopted the objects on the host cluster: %s is set", controlplanev1.AdoptHostAnnotation),
+			plan.Eventf(plan.HostAdopted, "Adopted the objects on the host cluster: %s is set",
+				controlplanev1.AdoptHostAnnotation),
 			plan.OnHost{Action: plan.AdoptHostOwner{Live: live, Owner: owner}})
 	} else {
 		p.AddWithEvent(plan.Required, plan.Because("the host cluster needs it for this Cluster"),
