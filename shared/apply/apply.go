@@ -107,10 +107,13 @@ func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid
 		return err
 	}
 	want.SetResourceVersion(version)
-	err = a.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(want),
-		client.FieldOwner(a.fieldOwner), client.ForceOwnership)
+	sent := want.DeepCopy()
+	// Admission may treat a creation differently, so only the mutations of an update are recorded.
+	if err = a.send(ctx, want); err == nil && live != nil {
+		err = a.recordMutations(ctx, owner, object, sent, want)
+	}
 	if err != nil {
-		return fmt.Errorf("applying %s: %w", describe(want), err)
+		return err
 	}
 	if !isNil(owner) {
 		if err := a.dropRestoreManager(ctx, want); err != nil {

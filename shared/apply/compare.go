@@ -37,7 +37,7 @@ func (a *Applier) difference(owner, object, live client.Object, uid types.UID) (
 	if live == nil {
 		return want, nil
 	}
-	if same, err := unchanged(want, live); err != nil || !same {
+	if same, err := unchanged(want, live); err != nil || !same && !a.isAdmitted(want, live) {
 		return want, err
 	}
 	if key != "" {
@@ -75,10 +75,15 @@ func unchanged(want *unstructured.Unstructured, live client.Object) (bool, error
 	if err != nil {
 		return false, err
 	}
+	return contains(fields, withoutType(want), "") && !hasExtraSelector(want, live), nil
+}
+
+// withoutType omits apiVersion and kind, which typed objects from the cache do not have.
+func withoutType(want *unstructured.Unstructured) map[string]any {
 	desired := maps.Clone(want.Object)
-	delete(desired, "apiVersion") // Typed objects from the cache have no apiVersion or kind.
+	delete(desired, "apiVersion")
 	delete(desired, "kind")
-	return contains(fields, desired, "") && !hasExtraSelector(want, live), nil
+	return desired
 }
 
 // hasExtraSelector reports whether a label was added to a Service's selector, which would remove its endpoints.
