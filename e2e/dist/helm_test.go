@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -96,8 +97,9 @@ affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{t
 topologySpreadConstraints: [{topologyKey: zone, whenUnsatisfiable: DoNotSchedule}]
 priorityClassName: "100"
 `
+	const metadata = "podLabels: {team: '1'}\npodAnnotations: {mesh: 'false'}\n"
 	values := filepath.Join(t.TempDir(), "values.yaml")
-	require.NoError(t, os.WriteFile(values, []byte(podFields+`extraArgs: [--v=2, '--x=a: "b" #c']`), 0o600))
+	require.NoError(t, os.WriteFile(values, []byte(podFields+metadata+`extraArgs: [--v=2, '--x=a: "b" #c']`), 0o600))
 	eachProvider(t, func(t *testing.T, p dist.Provider, manifests dist.Manifests) {
 		t.Helper()
 		rendered, message, err := helm(t, "template", "release", chartArchive(t, p, manifests), "--values", values)
@@ -108,6 +110,11 @@ priorityClassName: "100"
 		want := find(t, manifests.Objects, "Deployment")
 		field, _, err := unstructured.NestedFieldNoCopy(want.Object, "spec", "template", "spec")
 		require.NoError(t, err)
+		for path, value := range map[string]string{
+			"metadata.labels.team": "1", "spec.template.metadata.labels.team": "1", "spec.template.metadata.annotations.mesh": "false",
+		} {
+			require.NoError(t, unstructured.SetNestedField(want.Object, value, strings.Split(path, ".")...))
+		}
 		pod := field.(map[string]any)
 		require.NoError(t, yaml.Unmarshal([]byte(podFields), &pod))
 		containers := pod["containers"].([]any)

@@ -17,6 +17,9 @@ const (
 	imageMark     = "k0smotronChartImage"
 	replicasMark  = "k0smotronChartReplicas"
 	extraArgsMark = "k0smotronChartExtraArgs"
+	// podLabelsMark is the key of a label, and podAnnotationsMark stands for all annotations.
+	podLabelsMark      = "k0smotronChartPodLabels"
+	podAnnotationsMark = "k0smotronChartPodAnnotations"
 	// fieldMark stands for the chart value that has the same name as the field. An empty value omits the field.
 	fieldMark = "k0smotronChartField"
 )
@@ -68,6 +71,10 @@ func markDeployment(deployment *unstructured.Unstructured) {
 		args, _ := manager["args"].([]any)
 		manager["args"] = append(args, extraArgsMark)
 	}
+	// These calls fail only if a parent field is not a map.
+	_ = unstructured.SetNestedField(deployment.Object, "", "metadata", "labels", podLabelsMark)
+	_ = unstructured.SetNestedField(deployment.Object, "", "spec", "template", "metadata", "labels", podLabelsMark)
+	_ = unstructured.SetNestedField(deployment.Object, podAnnotationsMark, "spec", "template", "metadata", "annotations")
 	pod := podSpecOf([]*unstructured.Unstructured{deployment})
 	for name := range podValues() {
 		pod[name] = fieldMark
@@ -106,8 +113,10 @@ func (m marker) text(key, text string) string {
 }
 
 var (
-	fieldLine     = regexp.MustCompile(`(?m)^( *)(\w+): ` + fieldMark + `$`)
-	extraArgsLine = regexp.MustCompile(`(?m)^( *)- ` + extraArgsMark + `$`)
+	fieldLine          = regexp.MustCompile(`(?m)^( *)(\w+): ` + fieldMark + `$`)
+	podLabelsLine      = regexp.MustCompile(`(?m)^( *)` + podLabelsMark + `: ""$`)
+	podAnnotationsLine = regexp.MustCompile(`(?m)^( *)annotations: ` + podAnnotationsMark + `$`)
+	extraArgsLine      = regexp.MustCompile(`(?m)^( *)- ` + extraArgsMark + `$`)
 )
 
 // toActions escapes literal template delimiters and replaces the placeholders with template actions.
@@ -120,6 +129,10 @@ func toActions(text string) string {
 	text = strings.ReplaceAll(text, replicasMark, "{{ .Values.replicas }}")
 	text = strings.ReplaceAll(text, unsafePatchesFlag+"false", unsafePatchesFlag+"{{ .Values."+unsafePatchesValue+" }}")
 	text = extraArgsLine.ReplaceAllString(text, "${1}{{- range .Values.extraArgs }}\n${1}- {{ quote . }}\n${1}{{- end }}")
+	text = podLabelsLine.ReplaceAllString(text,
+		"${1}{{- range $$key, $$value := .Values.podLabels }}\n${1}{{ quote $$key }}: {{ quote $$value }}\n${1}{{- end }}")
+	text = podAnnotationsLine.ReplaceAllString(text,
+		"${1}{{- with .Values.podAnnotations }}\n${1}annotations: {{ toJson . }}\n${1}{{- end }}")
 	return fieldLine.ReplaceAllStringFunc(text, func(line string) string {
 		match := fieldLine.FindStringSubmatch(line)
 		indent, name := match[1], match[2]

@@ -30,10 +30,9 @@ func podValues() map[string]podValue {
 	secret := object(map[string]any{"name": ofType("string")})
 	return map[string]podValue{
 		"imagePullSecrets": {[]any{}, described("Secrets for pulling the manager image.", arrayOf(secret))},
-		"nodeSelector": {map[string]any{}, described("Node selector of the manager pods.",
-			map[string]any{"type": "object", "additionalProperties": ofType("string")})},
-		"affinity":    {map[string]any{}, described("Affinity of the manager pods.", ofType("object"))},
-		"tolerations": {[]any{}, described("Tolerations of the manager pods.", arrayOf(ofType("object")))},
+		"nodeSelector":     {map[string]any{}, described("Node selector of the manager pods.", stringMap())},
+		"affinity":         {map[string]any{}, described("Affinity of the manager pods.", ofType("object"))},
+		"tolerations":      {[]any{}, described("Tolerations of the manager pods.", arrayOf(ofType("object")))},
 		"topologySpreadConstraints": {[]any{}, described("Topology spread constraints of the manager pods.",
 			arrayOf(ofType("object")))},
 		"priorityClassName": {"", described("PriorityClass of the manager pods.", ofType("string"))},
@@ -67,6 +66,9 @@ func newValues(p Provider, manifests Manifests) (map[string]any, error) {
 		"replicas":  1,
 		"resources": resources,
 		"extraArgs": []any{},
+
+		"podLabels":      map[string]any{},
+		"podAnnotations": map[string]any{},
 
 		podMonitorValue:     monitoringDefaults(),
 		prometheusRuleValue: monitoringDefaults(),
@@ -117,6 +119,9 @@ func valuesSchema(values map[string]any) ([]byte, error) {
 		"extraArgs": described("Additional manager flags. They override the default flags.", arrayOf(ofType("string"))),
 		"global":    ofType("object"),
 
+		"podLabels":      described("Additional labels of the manager pods and their Deployment.", stringMap()),
+		"podAnnotations": described("Annotations of the manager pods.", stringMap()),
+
 		podMonitorValue:     monitoringSchema("Scrapes the provider's metrics."),
 		prometheusRuleValue: monitoringSchema("Installs the provider's alerts."),
 	}
@@ -147,6 +152,10 @@ func object(properties map[string]any) map[string]any {
 }
 
 func ofType(name string) map[string]any { return map[string]any{"type": name} }
+
+func stringMap() map[string]any {
+	return map[string]any{"type": "object", "additionalProperties": ofType("string")}
+}
 
 func arrayOf(items map[string]any) map[string]any {
 	return map[string]any{"type": "array", "items": items}

@@ -11,6 +11,8 @@ inPlaceUpdates:
   extraArgs: []
 namespace: k0smotron-bootstrap
 nodeSelector: {}
+podAnnotations: {}
+podLabels: {}
 podMonitor:
   enabled: false
   labels: {}

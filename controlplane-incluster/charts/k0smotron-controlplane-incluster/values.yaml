@@ -12,6 +12,8 @@ image:
 imagePullSecrets: []
 namespace: k0smotron-controlplane-incluster
 nodeSelector: {}
+podAnnotations: {}
+podLabels: {}
 podMonitor:
   enabled: false
   labels: {}

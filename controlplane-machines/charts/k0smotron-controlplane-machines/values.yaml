@@ -8,6 +8,8 @@ image:
 imagePullSecrets: []
 namespace: k0smotron-controlplane-machines
 nodeSelector: {}
+podAnnotations: {}
+podLabels: {}
 podMonitor:
   enabled: false
   labels: {}

@@ -7,6 +7,9 @@ metadata:
   labels:
     cluster.x-k8s.io/provider: bootstrap-k0smotron
     control-plane: controller-manager
+    {{- range $key, $value := .Values.podLabels }}
+    {{ quote $key }}: {{ quote $value }}
+    {{- end }}
   name: k0smotron-bootstrap-controller-manager
   namespace: {{ .Values.namespace | quote }}
 spec:
@@ -16,8 +19,14 @@ spec:
       control-plane: controller-manager
   template:
     metadata:
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
       labels:
         control-plane: controller-manager
+        {{- range $key, $value := .Values.podLabels }}
+        {{ quote $key }}: {{ quote $value }}
+        {{- end }}
     spec:
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}

@@ -8,6 +8,9 @@ metadata:
   labels:
     app.kubernetes.io/name: k0smotron-bootstrap-in-place
     control-plane: in-place
+    {{- range $key, $value := .Values.podLabels }}
+    {{ quote $key }}: {{ quote $value }}
+    {{- end }}
   name: k0smotron-bootstrap-in-place-controller-manager
   namespace: {{ .Values.namespace | quote }}
 spec:
@@ -17,8 +20,14 @@ spec:
       control-plane: in-place
   template:
     metadata:
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
       labels:
         control-plane: in-place
+        {{- range $key, $value := .Values.podLabels }}
+        {{ quote $key }}: {{ quote $value }}
+        {{- end }}
     spec:
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
