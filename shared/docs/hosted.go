@@ -24,6 +24,10 @@ const (
 
 // Links in the conditions of hosted control planes.
 const (
+	// AdmissionPolicies explains how to comply with the policies of a management cluster.
+	AdmissionPolicies = BaseURL + "restricted-clusters/#admission-policies"
+	// PodSecurity explains how to exempt k0s from the restricted Pod Security Standard.
+	PodSecurity = BaseURL + "restricted-clusters/#pod-security"
 	// EndpointConflict explains what to do if the endpoint routes to another control plane.
 	EndpointConflict = BaseURL + "hosted/copies/#two-control-planes-with-one-address"
 	// HostNames explains how the host names of a shared gateway are reserved.

@@ -100,6 +100,8 @@ const (
 	MovingReason = "Moving"
 	// WaitingReason means that a prerequisite is missing. The message names it.
 	WaitingReason = "Waiting"
+	// RejectedReason means that a policy or a quota rejected a child object. The message includes the response.
+	RejectedReason = "Rejected"
 	// InvalidConfigurationReason means that the spec cannot be applied. The message names the field, value and fix.
 	InvalidConfigurationReason = "InvalidConfiguration"
 	// EndpointKnownReason means that the endpoint has been determined and is in use.

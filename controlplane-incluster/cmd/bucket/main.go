@@ -5,12 +5,12 @@
 package main
 
 import (
-	"fmt"
 	"os"
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/termination"
 	"github.com/k0smotron/k0smotron/shared/backup/bucket"
 )
 
@@ -20,7 +20,7 @@ func main() {
 		err = bucket.Run(ctrl.SetupSignalHandler(), os.Args[1:])
 	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "Error:", err)
+		termination.Report(err)
 		os.Exit(1)
 	}
 }

@@ -6,12 +6,12 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"os/signal"
 	"syscall"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/termination"
 )
 
 func main() {
@@ -19,7 +19,7 @@ func main() {
 	err := sidecar.Run(ctx, os.Args[1:])
 	stop()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "Error:", err)
+		termination.Report(err)
 		os.Exit(1)
 	}
 }

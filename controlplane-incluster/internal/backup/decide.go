@@ -281,7 +281,7 @@ func (d *decider) ensureJob() error {
 		if err != nil {
 			return err
 		}
-		k0s, member := deployment.Spec.Template, s.MembersWhere(isServing)[0].StatefulSet.Spec.Template
+		k0s, member := deployment.Spec.Template, desired.RenderedEtcd(s.MembersWhere(isServing)[0].StatefulSet)
 		d.CreateJob, d.Cause = backupJob(s, run.ID, k0s, member), "running K0smotronBackup "+run.Backup
 	}
 	return nil

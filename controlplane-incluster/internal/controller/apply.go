@@ -125,6 +125,8 @@ func (e *executor) executeAction(ctx context.Context) error {
 	switch action := e.action.(type) {
 	case plan.Apply:
 		return e.applyObject(ctx, action)
+	case plan.DryRun:
+		return e.writer.DryRun(ctx, e.prepareOwners(action.Object), action.Object)
 	case plan.Create:
 		return e.create(ctx, action)
 	case plan.Delete:
@@ -243,7 +245,10 @@ func (e *executor) expandVolume(ctx context.Context, action plan.ExpandVolume) e
 				"; revert the size, or set allowVolumeExpansion on the StorageClass if its driver supports expansion")
 		return nil
 	}
-	e.changed = true
+	if e.changed = action.Expanded.ResourceVersion != action.Claim.ResourceVersion; err == nil && !e.changed {
+		e.plan.Block(e.step.Condition, controlplanev1.RejectedReason, "spec.storage.etcd.persistence.size: an admission "+
+			"policy resets the size of PersistentVolumeClaim "+action.Claim.Name+"; revert the size, or exempt the claim")
+	}
 	return err
 }
 

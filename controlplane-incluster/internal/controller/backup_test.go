@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,7 +54,8 @@ func bucketSecret(namespace string) *corev1.Secret {
 }
 
 func isCheck(job *batchv1.Job) bool {
-	return job.Spec.Template.Spec.Containers[0].Name == snapshots.CommandList
+	return slices.ContainsFunc(job.Spec.Template.Spec.Containers,
+		func(c corev1.Container) bool { return c.Name == snapshots.CommandList })
 }
 
 func snapshotDir(job *batchv1.Job) string {

@@ -65,7 +65,9 @@ func (f *fixture) etcdPod(ready corev1.ConditionStatus) *corev1.Pod {
 		Namespace: f.namespace, Name: f.names().EtcdMember(0), Labels: set.Spec.Template.Labels,
 	}}
 	pod.Spec = *set.Spec.Template.Spec.DeepCopy()
-	pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: "data"})
+	pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: "data", VolumeSource: corev1.VolumeSource{
+		PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: f.names().EtcdClaim(0)},
+	}})
 	f.ensure(pod)
 	env.ChangeStatus(f.t, pod, func() {
 		pod.Status.Conditions = []corev1.PodCondition{{

@@ -93,7 +93,8 @@ func (r *Reconciler) diagnose(ctx context.Context, s *state.State, pod *corev1.P
 	return ""
 }
 
-// warning returns the message of the object's most frequent warning Event, which is more stable than the latest one.
+// warning returns the message of a pod's most frequent warning Event, which is more stable than the latest one. For a
+// workload it returns the latest, because the user may have satisfied the policy that rejected the earlier pods.
 func (r *Reconciler) warning(ctx context.Context, object client.Object) string {
 	const maxEvents = 20 // A namespace user can create any number of large Events.
 	warnings := &corev1.EventList{}
@@ -103,7 +104,11 @@ func (r *Reconciler) warning(ctx context.Context, object client.Object) string {
 		return ""
 	}
 	return conditions.Stable(slices.MaxFunc(warnings.Items, func(a, b corev1.Event) int {
-		return cmp.Or(cmp.Compare(a.Count, b.Count), a.LastTimestamp.Compare(b.LastTimestamp.Time))
+		frequency, age := cmp.Compare(a.Count, b.Count), a.LastTimestamp.Compare(b.LastTimestamp.Time)
+		if _, isPod := object.(*corev1.Pod); isPod {
+			return cmp.Or(frequency, age)
+		}
+		return cmp.Or(age, frequency)
 	}).Message)
 }
 

@@ -99,7 +99,11 @@ func (e managedEtcd) planCanary(p *plan.Plan, spec desired.Etcd, live, set *apps
 		}
 	case !desired.CanaryReady(e.Etcd.Canary, set):
 		p.EtcdCanary = spec.Canary(set, e.Etcd.PersistentVolume)
-		p.AddWithEvent(condition, plan.Because("testing a new etcd pod template"), plan.Apply{Object: p.EtcdCanary})
+		patches.ApplyMetadata(&p.EtcdCanary.ObjectMeta, e.Settings.Draft.Etcd)
+		p.Steps = append(p.Steps, plan.Step{
+			Condition: condition, Independent: true, Event: plan.Because("testing a new etcd pod template"),
+			Actions: []plan.Action{plan.Apply{Object: p.EtcdCanary}},
+		})
 		return false
 	}
 	return true

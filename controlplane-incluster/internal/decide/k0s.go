@@ -155,19 +155,19 @@ func render(s *state.State, k0s desired.K0s, config k0sconfig.Config) (result re
 	return result, nil
 }
 
-// changesMinor reports whether the spec has another minor version than the revision that the Deployment runs.
-func changesMinor(s *state.State) bool {
+// mayChangeMinor is false only if the spec is known to have the minor version of the Deployment's revision.
+func mayChangeMinor(s *state.State) bool {
 	if s.K0s.Revision == nil {
-		return false
+		return true
 	}
-	deployed, err := desired.RunningRelease(&corev1.Pod{Spec: s.K0s.Revision.Template.Spec})
+	deployed, err := desired.RenderedRelease(s.K0s.Revision.Template.Spec)
 	requested, _ := k0sversion.Parse(s.ControlPlane.Spec.Version)
-	return err == nil && deployed.Minor() != requested.Minor()
+	return err != nil || deployed.Minor() != requested.Minor()
 }
 
 func validateChange(s *state.State, config k0sconfig.Config) error {
 	// Admission checks the version against the status, which is missing after a restore and outdated during a pause.
-	if len(s.ControlPlane.Status.Versions) == 0 || changesMinor(s) {
+	if len(s.ControlPlane.Status.Versions) == 0 || mayChangeMinor(s) {
 		if err := s.Constraints().CheckVersion(s.ControlPlane.Spec.Version); err != nil {
 			return err
 		}
@@ -200,6 +200,10 @@ func planDeployment(s *state.State, p *plan.Plan, next rendering, credentials de
 	if next.settings != "" {
 		stored.Inputs.Set(secret, stored.InputsRecord{SettingsHash: next.settings})
 	}
+	if hasUnusedRevision(s, secret.Name) {
+		// Every attempt at a restart has new certificates. While a policy rejects the Deployment, Secrets would pile up.
+		p.Add(componentsHealthy, plan.DryRun{Object: p.Deployment})
+	}
 	for _, path := range slices.Sorted(maps.Keys(next.mounts)) {
 		p.AddWithEvent(
 			componentsHealthy,
@@ -221,6 +225,18 @@ func planDeployment(s *state.State, p *plan.Plan, next rendering, credentials de
 		}
 	}
 	return nil
+}
+
+// hasUnusedRevision reports whether a rollout of the revision next is about to start although an earlier one never did.
+func hasUnusedRevision(s *state.State, next string) bool {
+	if s.K0s.Deployment == nil {
+		return false
+	}
+	deployed := desired.RevisionName(s.K0s.Deployment.Spec.Template.Spec)
+	return deployed != next && slices.ContainsFunc(s.K0s.RevisionSecrets, func(secret corev1.Secret) bool {
+		mounts := func(pod corev1.Pod) bool { return desired.RevisionName(pod.Spec) == secret.Name }
+		return secret.Name != deployed && secret.Name != next && !slices.ContainsFunc(s.K0s.Pods, mounts)
+	})
 }
 
 func deploymentEvent(s *state.State, next *appsv1.Deployment, inputs string) plan.Event {

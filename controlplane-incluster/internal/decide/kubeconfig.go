@@ -51,7 +51,7 @@ func planKubeconfig(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 func servingGeneration(s *state.State, p *plan.Plan) string {
 	for _, pod := range slices.Backward(s.K0s.Pods) {
 		if state.PodReady(&pod) {
-			return stored.Inputs.Get(&pod).KubeconfigGeneration
+			return stored.Inputs.Get(s.K0s.Rendered(&pod)).KubeconfigGeneration
 		}
 	}
 	if deployment := cmp.Or(p.Deployment, s.K0s.Deployment); deployment != nil {

@@ -9,6 +9,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
@@ -26,7 +27,9 @@ func (e Etcd) Canary(set *appsv1.StatefulSet, volume *corev1.PersistentVolume) *
 	for i := range template.Spec.Containers {
 		template.Spec.Containers[i].Args = etcd.WithoutDataCheck(template.Spec.Containers[i].Args)
 	}
-	template.Spec.Volumes = append(template.Spec.Volumes, emptyDir(volumeData, corev1.StorageMediumDefault))
+	data := emptyDir(volumeData, corev1.StorageMediumDefault)
+	data.EmptyDir.SizeLimit = new(resource.MustParse("1Gi")) // Policies may require a limit, and patches cannot set it.
+	template.Spec.Volumes = append(template.Spec.Volumes, data)
 	if volume != nil && volume.Spec.NodeAffinity != nil && volume.Spec.NodeAffinity.Required != nil {
 		requireNodes(&template.Spec, volume.Spec.NodeAffinity.Required)
 	}

@@ -80,11 +80,21 @@ func (e Etcd) Image() (string, error) {
 
 // EtcdImages returns the image that last served a member's data and the image in its pod template.
 func EtcdImages(set *appsv1.StatefulSet) (current, next string) {
-	next = etcdImage(set.Spec.Template)
+	next = etcdImage(RenderedEtcd(set))
 	if set.Status.ReadyReplicas > 0 && !EtcdRollingOut(set) {
 		return next, next
 	}
 	return stored.Rollout.Get(set).ServedImage, next
+}
+
+// RenderedEtcd returns the pod template of a member before admission controllers changed it, without the settings of
+// the individual member. It falls back to the live template if the record is lost.
+func RenderedEtcd(set *appsv1.StatefulSet) corev1.PodTemplateSpec {
+	var template corev1.PodTemplateSpec
+	if json.Unmarshal(stored.Rollout.Get(set).Template, &template) != nil {
+		return set.Spec.Template
+	}
+	return template
 }
 
 func etcdImage(template corev1.PodTemplateSpec) string {

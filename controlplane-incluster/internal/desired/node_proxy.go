@@ -123,7 +123,8 @@ func HasTunnel(deployment *appsv1.Deployment) bool {
 	return deployment != nil && slices.ContainsFunc(deployment.Spec.Template.Spec.Containers, isTunnel)
 }
 
-// isTunnel checks the command, because a user's sidecar can have the same name if there is no gateway.
+// isTunnel checks the port, because a user's sidecar can have the same name if there is no gateway.
 func isTunnel(container corev1.Container) bool {
-	return slices.Equal(container.Command, []string{"/sidecar", containerTunnel})
+	return container.Name == containerTunnel &&
+		slices.ContainsFunc(container.Ports, func(port corev1.ContainerPort) bool { return port.Name == PortKonnectivity })
 }

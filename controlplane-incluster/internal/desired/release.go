@@ -63,19 +63,15 @@ func VersionOfImage(image string) string {
 	return version.Release()
 }
 
-// RunningRelease returns the k0s version of a pod, or an error if it cannot be read from the k0s container's image tag.
-func RunningRelease(pod *corev1.Pod) (k0sversion.Version, error) {
-	for i := range pod.Spec.Containers {
-		if pod.Spec.Containers[i].Name == ContainerK0s {
-			return k0sversion.Parse(tagOf(pod.Spec.Containers[i].Image))
-		}
-	}
-	return k0sversion.Version{}, fmt.Errorf("pod %s has no container %s", pod.Name, ContainerK0s)
+// RenderedRelease returns the k0s version of a pod as the provider rendered it. The image of a live pod or Deployment may
+// have been rewritten; see state.K0s.Rendered.
+func RenderedRelease(pod corev1.PodSpec) (k0sversion.Version, error) {
+	return k0sversion.Parse(tagOf(containerOf(pod.Containers, ContainerK0s).Image))
 }
 
 // tagOf returns the tag of an image, or "" if it has none.
 func tagOf(image string) string {
-	image, _, _ = strings.Cut(image, "@") // An admission webhook may have added a digest to the pod's image.
+	image, _, _ = strings.Cut(image, "@")
 	colon := strings.LastIndex(image, ":")
 	if colon < 0 || strings.Contains(image[colon:], "/") {
 		return ""

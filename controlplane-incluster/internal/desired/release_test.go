@@ -67,7 +67,7 @@ func TestReleaseOf(t *testing.T) {
 			require.NoError(t, err)
 			assert.Equal(t, tc.wantImage, release.Image)
 			assert.Equal(t, tc.wantRelease, release.Version.Release())
-			running, err := desired.RunningRelease(pod(release.Image))
+			running, err := desired.RenderedRelease(pod(release.Image).Spec)
 			require.NoError(t, err)
 			assert.Equal(t, tc.wantRelease, running.Release(), "the version must round-trip through the image tag")
 		})
@@ -78,12 +78,12 @@ func pod(image string) *corev1.Pod {
 	return &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "health"}, {Name: "k0s", Image: image}}}}
 }
 
-func TestRunningRelease_FailsWithoutVersionTag(t *testing.T) {
+func TestRenderedRelease_FailsWithoutVersionTag(t *testing.T) {
 	t.Parallel()
 	for _, image := range []string{"", "k0s", "mirror:5000/k0s", "k0s@sha256:abc"} {
-		_, err := desired.RunningRelease(pod(image))
+		_, err := desired.RenderedRelease(pod(image).Spec)
 		require.Error(t, err, image)
 	}
-	_, err := desired.RunningRelease(&corev1.Pod{})
+	_, err := desired.RenderedRelease(corev1.PodSpec{})
 	require.Error(t, err)
 }

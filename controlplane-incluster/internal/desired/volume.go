@@ -21,7 +21,8 @@ func (e Etcd) EtcdClaim(ordinal int) *corev1.PersistentVolumeClaim {
 	return &claim
 }
 
-// claim returns the volume claim template. The template is immutable, so an existing StatefulSet keeps its size and class.
+// claim returns the volume claim template. The template is immutable, so an existing StatefulSet keeps its own,
+// including any changes by admission controllers.
 func (e Etcd) claim(live *appsv1.StatefulSet) corev1.PersistentVolumeClaim {
 	size := e.Settings.Persistence.Size
 	if size.IsZero() {
@@ -42,7 +43,8 @@ func (e Etcd) claim(live *appsv1.StatefulSet) corev1.PersistentVolumeClaim {
 	}
 	if live != nil {
 		for _, kept := range live.Spec.VolumeClaimTemplates {
-			claim.Spec.Resources.Requests, claim.Spec.StorageClassName = kept.Spec.Resources.Requests, kept.Spec.StorageClassName
+			claim.Labels, claim.Annotations, claim.Spec = kept.Labels, kept.Annotations, kept.Spec
+			claim.Spec.VolumeMode = nil // Including the server's default would cause a write.
 		}
 	}
 	return claim

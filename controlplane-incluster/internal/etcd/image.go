@@ -54,6 +54,9 @@ func MinorsAhead(current, next string) int {
 	return int(to.Minor()) - int(from.Minor())
 }
 
+// HasVersion reports whether the version of an image is known, so that [CheckImage] and [CheckUpgrade] can check it.
+func HasVersion(image string) bool { return imageVersion(image) != nil }
+
 // imageVersion parses the tag of an image. It returns nil if the tag is not a version.
 func imageVersion(image string) *version.Version {
 	name, _, _ := strings.Cut(image, "@")

@@ -32,6 +32,9 @@ type Create struct {
 	Unowned, MayExist bool
 }
 
+// DryRun fails if the API server would reject an [Apply] of the object.
+type DryRun struct{ Object client.Object }
+
 // Delete deletes an object.
 type Delete struct{ Object client.Object }
 
@@ -102,6 +105,7 @@ type ReconcileAgain struct{}
 
 func (Apply) isAction()                   {}
 func (Create) isAction()                  {}
+func (DryRun) isAction()                  {}
 func (Delete) isAction()                  {}
 func (Adopt) isAction()                   {}
 func (PatchMetadata) isAction()           {}

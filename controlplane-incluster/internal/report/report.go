@@ -65,7 +65,7 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 		in,
 		rule(controlplanev1.CertificatesAvailableCondition, certificatesAvailable),
 		rule(controlplanev1.EndpointReadyCondition, endpointReady),
-		rule(controlplanev1.ConfigurationAppliedCondition, configurationApplied),
+		rejectedChange(rule(controlplanev1.ConfigurationAppliedCondition, configurationApplied)),
 		rule(
 			controlplanev1.EtcdClusterHealthyCondition,
 			func(in input) conditions.Result { return datastore.For(in.State).Health(in.plan) },
@@ -102,9 +102,14 @@ func rule(conditionType string, evaluate func(input) conditions.Result) conditio
 		controlplanev1.ControlPlaneComponentsHealthyCondition,
 	}, conditionType)
 	return conditions.Rule[input]{Type: conditionType, Evaluate: func(in input) conditions.Result {
-		switch blocker, blocked := in.plan.Blocked[conditionType]; {
-		case in.plan.Failed[conditionType] != nil:
-			return conditions.FromError(in.plan.Failed[conditionType])
+		blocker, blocked := in.plan.Blocked[conditionType]
+		err := in.plan.Failed[conditionType]
+		// A rejected change leaves the running pods serving, and ConfigurationApplied reports it.
+		serving := needsPods && isRejection(err) && in.Initialized() && in.K0sReplicas() > 0 &&
+			!blocked && evaluate(in).Status == metav1.ConditionTrue
+		switch {
+		case err != nil && !serving:
+			return failure(err)
 		case needsPods && in.IsMoveSource():
 			return backup.MoveCondition(in.State)
 		case needsPods && in.ScaledToZero():
@@ -152,12 +157,10 @@ func setVersions(status *controlplanev1.K0smotronControlPlaneStatus, s *state.St
 		return
 	}
 	replicas, parsed := map[string]int32{}, map[string]k0sversion.Version{}
-	for _, pod := range s.K0s.Pods {
-		if version, err := desired.RunningRelease(&pod); err == nil && state.PodReady(&pod) {
-			text := k0sversion.Reported(spec, version)
-			replicas[text]++
-			parsed[text] = version
-		}
+	for _, version := range s.K0s.RunningVersions() {
+		text := k0sversion.Reported(spec, version)
+		replicas[text]++
+		parsed[text] = version
 	}
 	if len(replicas) == 0 {
 		return

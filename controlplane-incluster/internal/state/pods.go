@@ -85,7 +85,11 @@ func PodCreationProblem(cause string) string {
 	if cause == "" {
 		return ""
 	}
-	return ": the management cluster rejected the pod: " + cause
+	advice := "; see " + docs.AdmissionPolicies
+	if strings.Contains(cause, `violates PodSecurity "restricted`) {
+		advice = "; k0s requires the baseline level, see " + docs.PodSecurity
+	}
+	return ": the management cluster rejected the pod: " + cause + advice
 }
 
 // PodProblem returns a phrase such as "cannot be scheduled: ...", or "". It ignores the normal stages of a pod's

@@ -3,8 +3,6 @@
 package state
 
 import (
-	"slices"
-
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
@@ -13,21 +11,6 @@ func (s *State) Constraints() desired.Constraints {
 	constraints := desired.ConstraintsOf(s.ControlPlane)
 	constraints.Minors = s.runningMinors()
 	return constraints
-}
-
-// runningMinors returns the Kubernetes minor versions of the ready pods, or of the pods that were last ready.
-func (s *State) runningMinors() []int {
-	var minors []int
-	for _, pod := range s.K0s.Pods {
-		if version, err := desired.RunningRelease(&pod); err == nil && PodReady(&pod) {
-			minors = append(minors, version.Minor())
-		}
-	}
-	if len(minors) == 0 {
-		return desired.RecordedConstraints(s.IdentitySecret).Minors
-	}
-	slices.Sort(minors)
-	return slices.Compact(minors)
 }
 
 // CheckRecreatedSpec returns an error if the control plane replaces another one and has a spec that would have been

@@ -24,6 +24,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/isolation"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
@@ -55,7 +56,8 @@ func (c ControlPlane) validateSettings(
 		ingressErrs,
 		validateServiceChange(before, after),
 	)
-	return slices.Concat(warnings, changeWarnings(before, after), buildWarning(before.Spec, after.Spec)), errs
+	return slices.Concat(warnings, changeWarnings(before, after), buildWarning(before.Spec, after.Spec),
+		etcdImageWarning(before.Spec.Storage.Etcd.Image, after.Spec.Storage.Etcd.Image)), errs
 }
 
 func (c ControlPlane) checkSettings(
@@ -219,6 +221,17 @@ func buildWarning(before, after controlplanev1.K0smotronControlPlaneSpec) admiss
 	return admission.Warnings{
 		"spec.version changed but spec.k0sBuild did not; check that the image " + release.Image + " exists",
 	}
+}
+
+// etcdImageWarning reports a change to which the version rules of etcd cannot be applied.
+func etcdImageWarning(before, after string) admission.Warnings {
+	for _, image := range []string{after, before} {
+		if before != after && image != "" && !etcd.HasVersion(image) {
+			return admission.Warnings{"spec.storage.etcd.image: " + image + " has no version in its tag, so this change " +
+				"is not checked for a downgrade or a skipped minor version; use repository:vX.Y.Z, optionally with @digest"}
+		}
+	}
+	return nil
 }
 
 // changeWarnings describes accepted settings that do less than users may expect.

@@ -71,8 +71,10 @@ func (b Builder) job(role desired.Role, name string, timeout time.Duration, pod 
 		}
 	}
 	desired.SetJobEnv(pod, b.Names, b.K0s)
+	limitEmptyDirs(pod)
+	addProbes(&pod.Containers[0], timeout)
 	return &batchv1.Job{
-		ObjectMeta: b.Names.Meta(role, name),
+		ObjectMeta: metav1.ObjectMeta{Namespace: b.Names.Namespace, Name: name, Labels: b.podMetadata(role).Labels},
 		Spec: batchv1.JobSpec{
 			Template:     corev1.PodTemplateSpec{ObjectMeta: b.podMetadata(role), Spec: *pod},
 			BackoffLimit: new(int32(1)), ActiveDeadlineSeconds: new(int64(timeout.Seconds())),

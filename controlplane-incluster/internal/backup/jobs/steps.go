@@ -47,6 +47,7 @@ func (b Builder) step(command string, mounts []corev1.VolumeMount, args ...strin
 	return corev1.Container{
 		Name: command, Image: b.Image, Command: []string{"/manager", command}, Args: args, VolumeMounts: mounts,
 		Resources: b.stepResources(stepMemory, stepMemoryLimit), SecurityContext: b.asEtcdUser(),
+		ImagePullPolicy:          desired.MainContainer(b.Etcd).ImagePullPolicy,
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 	}
 }
@@ -64,7 +65,7 @@ func (b Builder) asEtcdUser() *corev1.SecurityContext {
 // etcdutlStep returns a container that restores a snapshot with the image of etcd.
 func (b Builder) etcdutlStep(mounts []corev1.VolumeMount, args ...string) corev1.Container {
 	container, member := b.step(containerEtcdutl, mounts, args...), desired.MainContainer(b.Etcd)
-	container.Image, container.ImagePullPolicy = member.Image, member.ImagePullPolicy
+	container.Image = member.Image
 	container.Command = []string{"etcdutl", "snapshot", "restore"}
 	return container
 }

@@ -82,7 +82,7 @@ func (s *Snapshot) describe(action plan.Action) string {
 		}
 	case plan.MemberChange:
 		return fmt.Sprint(a.Kind, " member ", s.memberNamed(a.PeerURL).Ordinal)
-	case plan.Adopt, plan.SetClusterOwner, plan.ReconcileAgain:
+	case plan.Adopt, plan.DryRun, plan.SetClusterOwner, plan.ReconcileAgain:
 	default:
 		return reflect.TypeOf(action).Name()
 	}

@@ -711,7 +711,21 @@ spec:
               key: encryption-key
               name: backups
         image: registry.example.org/manager:v0.1.0
+        livenessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 3600
+          periodSeconds: 60
         name: mark-verified
+        readinessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 3600
+          periodSeconds: 10
         resources:
           limits:
             cpu: "1"
@@ -1122,12 +1136,14 @@ spec:
         operator: Exists
         tolerationSeconds: 10
       volumes:
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 1920Mi
         name: data
       - emptyDir:
           medium: Memory
         name: run
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 1920Mi
         name: tmp
       - name: identity
         secret:
@@ -1173,9 +1189,11 @@ spec:
         secret:
           defaultMode: 288
           secretName: tiger-etcd-server
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 1920Mi
         name: scratch
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 1920Mi
         name: snapshots
       - name: credentials
         secret:
@@ -1237,7 +1255,21 @@ spec:
         - name: K0SMOTRON_NAMESPACE_HASH
           value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
+        livenessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 600
+          periodSeconds: 60
         name: list-snapshots
+        readinessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 600
+          periodSeconds: 10
         resources:
           limits:
             cpu: "1"
@@ -1272,7 +1304,8 @@ spec:
       serviceAccountName: default
       terminationGracePeriodSeconds: 1
       volumes:
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 640Mi
         name: snapshots
       - name: credentials
         secret:
@@ -1321,7 +1354,21 @@ spec:
         - /manager
         - install-data
         image: registry.example.org/manager:v0.1.0
+        livenessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 3600
+          periodSeconds: 60
         name: install-data
+        readinessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 3600
+          periodSeconds: 10
         resources:
           limits:
             cpu: "1"
@@ -1505,7 +1552,8 @@ spec:
       serviceAccountName: default
       terminationGracePeriodSeconds: 1
       volumes:
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 640Mi
         name: snapshots
       - name: credentials
         secret:
@@ -1515,7 +1563,8 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: data-tiger-etcd-0
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 640Mi
         name: history-snapshots
       - name: history-credentials
         secret:

@@ -706,6 +706,7 @@ metadata:
   labels:
     cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
     k0smotron.io/role: backup
+    team: cats
   name: a-name-that-has-exactly-sixt-2b8642c26d-backup-54d00d8677
   namespace: zoo
 spec:
@@ -747,7 +748,21 @@ spec:
         - /manager
         - verify
         image: registry.example.org/manager:v0.1.0
+        livenessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 3600
+          periodSeconds: 60
         name: verify
+        readinessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 3600
+          periodSeconds: 10
         resources:
           limits:
             cpu: "1"
@@ -1086,12 +1101,14 @@ spec:
         operator: Exists
         tolerationSeconds: 10
       volumes:
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 1920Mi
         name: data
       - emptyDir:
           medium: Memory
         name: run
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 1920Mi
         name: tmp
       - name: identity
         secret:
@@ -1110,7 +1127,8 @@ spec:
           defaultMode: 256
           optional: true
           secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-manifests
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 1920Mi
         name: manifest-2a21fe6d59
       - name: files
         secret:
@@ -1147,7 +1165,8 @@ spec:
         secret:
           defaultMode: 288
           secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-etcd-server
-      - emptyDir: {}
+      - emptyDir:
+          sizeLimit: 1920Mi
         name: scratch
       - name: snapshots
         persistentVolumeClaim:
@@ -1161,6 +1180,7 @@ metadata:
   labels:
     cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
     k0smotron.io/role: backup
+    team: cats
   name: a-name-that-has-exactly-sixt-2b8642c26d-backup-20f65c2867
   namespace: zoo
 spec:
@@ -1202,7 +1222,21 @@ spec:
         - name: K0SMOTRON_NAMESPACE_HASH
           value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
+        livenessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 600
+          periodSeconds: 60
         name: list-snapshots
+        readinessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 600
+          periodSeconds: 10
         resources:
           limits:
             cpu: "1"
@@ -1256,6 +1290,7 @@ metadata:
   labels:
     cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
     k0smotron.io/role: restore
+    team: cats
   name: a-name-that-has-exactly-six-aa640d6aa1-restore-64ecafb7a9
   namespace: zoo
 spec:
@@ -1291,7 +1326,21 @@ spec:
         - /manager
         - install-data
         image: registry.example.org/manager:v0.1.0
+        livenessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 3600
+          periodSeconds: 60
         name: install-data
+        readinessProbe:
+          exec:
+            command:
+            - /manager
+            - --help
+          initialDelaySeconds: 3600
+          periodSeconds: 10
         resources:
           limits:
             cpu: "1"
