@@ -153,6 +153,7 @@ linters:
             - "**/internal/desired/**"
             - "**/internal/bootstrapdata/**"
             - "**/internal/userdata/**"
+            - "**/internal/shard/**"
             - "**/internal/state/**"
             - "**/internal/stored/**"
             - "**/internal/decide/**"

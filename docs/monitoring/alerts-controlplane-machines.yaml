@@ -6,8 +6,8 @@ groups:
   - alert: K0smotronManagerDown
     annotations:
       runbook_url: https://k0smotron.github.io/k0smotron/monitoring/runbooks/#k0smotronmanagerdown
-      summary: No leader of {{ $labels.job }} reports metrics, so its other alerts
-        cannot fire.
+      summary: A manager of {{ $labels.job }} has no leader that reports metrics,
+        so its other alerts cannot fire.
     expr: absent(k0smotron_manager_leader_info{job="k0smotron-controlplane-machines"})
     for: 5m
     labels:

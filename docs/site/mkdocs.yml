@@ -73,6 +73,7 @@ nav:
   - GitOps: gitops.md
   - Hosted:
     - Overview: hosted/README.md
+    - hosted/production.md
     - hosted/standalone.md
     - hosted/endpoint.md
     - Ingress and Gateway API: hosted/gateway.md

@@ -46,7 +46,11 @@ func NewChart(p Provider, manifests Manifests) (Chart, error) {
 	if err := errors.Join(chart.addMonitoring(p), chart.addInPlace(p, manifests)); err != nil {
 		return Chart{}, err
 	}
-	return chart, chart.addTemplates(p, manifests)
+	if err := chart.addTemplates(p, manifests); err != nil {
+		return Chart{}, err
+	}
+	chart.addShards(p)
+	return chart, nil
 }
 
 const generated = "# SPDX-License-Identifier: Apache-2.0\n# Generated from config/default by `make chart`. Do not edit.\n"

@@ -77,6 +77,7 @@ func newValues(p Provider, manifests Manifests) (map[string]any, error) {
 		values[unsafePatchesValue] = false
 	}
 	if p.Product == monitoring.Hosted {
+		values[shardsValue] = []any{}
 		values[componentPodMonitorValue] = monitoringDefaults()
 	}
 	if manifests.InPlace != nil {
@@ -134,6 +135,9 @@ func valuesSchema(values map[string]any) ([]byte, error) {
 	}
 	if _, found := values[componentPodMonitorValue]; found {
 		properties[componentPodMonitorValue] = monitoringSchema("Scrapes the hosted control planes in all namespaces.")
+	}
+	if _, found := values[shardsValue]; found {
+		properties[shardsValue] = shardsSchema()
 	}
 	if _, found := values[inPlaceValue]; found {
 		properties[inPlaceValue] = inPlaceSchema()

@@ -47,8 +47,12 @@ func Managers() []string { return []string{Bootstrap, Hosted, Machines} }
 
 // Rules returns the alerts for one of the [Managers]. They select its job, so each provider can be installed alone.
 func Rules(job string) RuleFile {
-	rules := []Rule{alert("ManagerDown", critical, "5m", `absent(k0smotron_manager_leader_info{JOB})`,
-		"No leader of {{ $labels.job }} reports metrics, so its other alerts cannot fire.")}
+	down := `absent(k0smotron_manager_leader_info{JOB})`
+	if job == Hosted {
+		down += ` or count by (job) (k0smotron_manager_leader_info{JOB}) < max by (job) (k0smotron_manager_shards{JOB})`
+	}
+	rules := []Rule{alert("ManagerDown", critical, "5m", down,
+		"A manager of {{ $labels.job }} has no leader that reports metrics, so its other alerts cannot fire.")}
 	switch job {
 	case Bootstrap:
 		rules = append(rules, clusterAlert("MachinesNotJoining", warning, "10m", "has Machines that cannot join.",

@@ -72,14 +72,14 @@ func TestTemplates(t *testing.T) {
 
 // guideFor returns the path of the page that documents a template.
 func guideFor(template string) string {
-	name := strings.TrimSuffix(filepath.Base(template), ".yaml")
-	if name == "cluster-template-standalone" {
-		return filepath.Join(root, "docs/hosted/standalone.md")
+	name := strings.TrimPrefix(strings.TrimSuffix(filepath.Base(template), ".yaml"), "cluster-template-")
+	if name == "standalone" || name == "production" {
+		return filepath.Join(root, "docs/hosted", name+".md")
 	}
 	if strings.Contains(name, "docker") {
 		return filepath.Join(root, "docs/quick-start.md")
 	}
-	return filepath.Join(root, "docs/providers", strings.TrimPrefix(name, "cluster-template-")+".md")
+	return filepath.Join(root, "docs/providers", name+".md")
 }
 
 var (

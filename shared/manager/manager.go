@@ -5,6 +5,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -108,7 +109,7 @@ func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manage
 	settings := ctrl.Options{
 		Scheme:                        provider.Scheme,
 		LeaderElection:                options.LeaderElect,
-		LeaderElectionID:              provider.LeaderElectionID,
+		LeaderElectionID:              cmp.Or(options.LeaderElectionID, provider.LeaderElectionID),
 		LeaderElectionNamespace:       options.LeaderElectionNamespace,
 		LeaderElectionReleaseOnCancel: true,
 		LeaseDuration:                 &options.LeaseDuration,

@@ -18,6 +18,8 @@ type Options struct {
 	LeaseDuration, RenewDeadline, RetryPeriod time.Duration
 	// LeaderElectionNamespace is the namespace of the Lease. Defaults to the manager's namespace.
 	LeaderElectionNamespace string
+	// LeaderElectionID overrides [Provider.LeaderElectionID]. It has no flag.
+	LeaderElectionID string
 	// DiagnosticsAddress is where metrics are served.
 	DiagnosticsAddress string
 	// InsecureDiagnostics serves metrics over HTTP without authentication.

@@ -28,7 +28,7 @@ type Program struct {
 	Options *Options
 	// AddFlags, if set, adds provider-specific flags.
 	AddFlags func(*pflag.FlagSet)
-	// Check, if set, validates the provider-specific flags.
+	// Check, if set, validates the provider-specific flags. It may derive Options from them.
 	Check func() error
 	// Setup adds the controllers.
 	Setup func(ctx context.Context, mgr ctrl.Manager) error

@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/apimachinery/pkg/types"
 	toolscache "k8s.io/client-go/tools/cache"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/log"
@@ -145,9 +144,4 @@ func (s Scrape) Timestamp(name Name, at time.Time) {
 	if !at.IsZero() {
 		s.Gauge(name, float64(at.Unix()))
 	}
-}
-
-// Watched reports whether a manager with the given --watch-filter is responsible for an object.
-func Watched(object client.Object, filter string) bool {
-	return filter == "" || object.GetLabels()[clusterv1.WatchLabel] == filter
 }

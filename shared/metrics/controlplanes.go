@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -48,6 +49,13 @@ type ControlPlanes[T ControlPlane] struct {
 	Kind        string
 	New         func() T
 	WatchFilter string
+	// Shards lists the label values that a manager without WatchFilter leaves to other managers.
+	Shards []string
+}
+
+func (c ControlPlanes[T]) watches(object metav1.Object) bool {
+	label := object.GetLabels()[clusterv1.WatchLabel]
+	return label == c.WatchFilter || c.WatchFilter == "" && !slices.Contains(c.Shards, label)
 }
 
 // Export writes the common gauges. It calls summarize for each control plane, which must not be modified.
@@ -68,9 +76,9 @@ func (c ControlPlanes[T]) Export(
 		switch err := c.Cache.Get(ctx, key, controlPlane, client.UnsafeDisableDeepCopy); {
 		case client.IgnoreNotFound(err) != nil:
 			return fmt.Errorf("getting %s %s: %w", c.Kind, key, err)
-		case err != nil && Watched(cluster, c.WatchFilter):
+		case err != nil && c.watches(cluster):
 			series.controlPlane(cluster, controlPlane, Summary{})
-		case err == nil && Watched(controlPlane, c.WatchFilter):
+		case err == nil && c.watches(controlPlane):
 			series.controlPlane(cluster, controlPlane, summarize(series, cluster, controlPlane))
 		}
 	}
@@ -125,7 +133,7 @@ func (c ControlPlanes[T]) Watch(
 	histogram func(Name) prometheus.Observer,
 ) (client.Object, toolscache.ResourceEventHandler) {
 	d := &durations{
-		filter: c.WatchFilter, provisioning: sets.Set[string]{},
+		watches: c.watches, provisioning: sets.Set[string]{},
 		available: histogram(TimeToAvailable), rollout: histogram(RolloutDuration),
 	}
 	return c.New(), toolscache.ResourceEventHandlerFuncs{UpdateFunc: d.update, DeleteFunc: d.forget}
@@ -133,7 +141,7 @@ func (c ControlPlanes[T]) Watch(
 
 // durations needs no lock, because an informer calls a handler sequentially.
 type durations struct {
-	filter             string
+	watches            func(metav1.Object) bool
 	available, rollout prometheus.Observer
 	// provisioning contains the keys of the control planes that have never been Available.
 	provisioning sets.Set[string]
@@ -142,7 +150,7 @@ type durations struct {
 func (d *durations) update(oldObject, newObject any) {
 	before, okBefore := oldObject.(ControlPlane)
 	after, okAfter := newObject.(ControlPlane)
-	if !okBefore || !okAfter || before.GetUID() != after.GetUID() || !Watched(after, d.filter) {
+	if !okBefore || !okAfter || before.GetUID() != after.GetUID() || !d.watches(after) {
 		return
 	}
 	key := toolscache.MetaObjectToName(after).String()

@@ -8,6 +8,7 @@ type Name string
 // Metric names. [Definitions] describes them.
 const (
 	ManagerLeader      Name = "k0smotron_manager_leader_info"
+	ManagerShards      Name = "k0smotron_manager_shards"
 	WorkloadConnected  Name = "k0smotron_workload_cluster_connected"
 	Info               Name = "k0smotron_controlplane_info"
 	CurrentState       Name = "k0smotron_controlplane_state"
@@ -53,6 +54,7 @@ func Definitions() []Group {
 	return []Group{
 		{"Managers", []Definition{
 			{Name: ManagerLeader, Help: "Always 1 on the leading replica of a manager.", Labels: []string{"version"}},
+			{Name: ManagerShards, Help: "Number of hosted managers that should have a leader, including the default one."},
 			Connection(),
 		}},
 		{"All control planes", []Definition{

@@ -64,7 +64,7 @@ func (m metricsSource) Collect(ctx context.Context, scrape metrics.Scrape) error
 func (m metricsSource) bootstraps(machine *clusterv1.Machine) bool {
 	kind := machine.Spec.Bootstrap.ConfigRef.Kind
 	return (kind == string(state.Worker) || kind == string(state.Controller)) &&
-		machine.DeletionTimestamp.IsZero() && metrics.Watched(machine, m.watchFilter)
+		machine.DeletionTimestamp.IsZero() && contract.IsWatched(machine, m.watchFilter)
 }
 
 func exportJoins(scrape metrics.Scrape, cluster *clusterv1.Cluster, machines []*clusterv1.Machine) {

@@ -151,6 +151,12 @@ type K0smotronControlPlaneStatus struct {
 	// +optional
 	Backup BackupStatus `json:"backup,omitempty,omitzero"`
 
+	// shard is the --watch-filter of the manager that reconciles this control plane. It is empty for the default manager.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	Shard string `json:"shard,omitempty"`
+
 	// observedGeneration is the generation of the spec that this status was computed from.
 	// +optional
 	// +kubebuilder:validation:Minimum=1

@@ -28,6 +28,7 @@ resources:
   requests:
     cpu: 20m
     memory: 64Mi
+shards: []
 tolerations:
 - effect: NoSchedule
   key: node-role.kubernetes.io/control-plane

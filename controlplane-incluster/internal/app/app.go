@@ -4,8 +4,10 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -16,6 +18,7 @@ import (
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
@@ -24,6 +27,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/shard"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
@@ -41,6 +45,8 @@ const providerName = "k0smotron-controlplane-incluster"
 type Options struct {
 	// Manager contains the settings that all providers share.
 	Manager *manager.Options
+	// Shards lists the values of --watch-filter that have a manager of their own.
+	Shards []string
 	// PodEnv contains environment variables for every k0s container.
 	PodEnv map[string]string
 	// Image overrides the image of the helper containers. It is required if the manager does not run in a pod.
@@ -65,10 +71,14 @@ func Main(ctx context.Context, args []string) error {
 	options := &Options{Manager: manager.NewOptions(controller.Kind, controller.BackupKind)}
 	return manager.Program{
 		Provider: provider, Options: options.Manager, AddFlags: options.addFlags, Setup: options.setup,
+		Check: options.selectShard,
 	}.Main(ctx, args)
 }
 
 func (o *Options) addFlags(flags *pflag.FlagSet) {
+	flags.StringSliceVar(&o.Shards, "shards", nil,
+		"Values of --watch-filter that have a manager of their own. Pass the same list to every manager. The manager "+
+			"without --watch-filter reconciles all other control planes.")
 	flags.StringToStringVar(&o.PodEnv, "pod-env", nil,
 		"Environment variables for every k0s container, for example HTTPS_PROXY=http://proxy:3128. Existing control "+
 			"planes pick up changes with their next rollout.")
@@ -81,6 +91,17 @@ func (o *Options) addFlags(flags *pflag.FlagSet) {
 		"Maximum number of backup and check Jobs that run at the same time. One namespace can use half, rounded up.")
 	flags.StringVar(&o.Image, "pod-image", "",
 		"Image for the helper containers in control plane pods. Defaults to the image of the manager's pod.")
+}
+
+func (o *Options) shard() shard.Shard { return shard.Shard{Name: o.Manager.WatchFilter, All: o.Shards} }
+
+// selectShard validates the sharding flags, and gives each shard its own leader election.
+func (o *Options) selectShard() error {
+	if len(o.Shards) > 0 && !o.Manager.LeaderElect {
+		return errors.New("--shards requires --leader-elect, because the Leases show which shards are running")
+	}
+	o.Manager.LeaderElectionID = shard.LeaseName(providerName, o.Manager.WatchFilter)
+	return o.shard().Validate()
 }
 
 // Provider returns the provider's name, CRDs and cache options.
@@ -139,10 +160,13 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 			Env:                o.env(),
 			AllowUnsafePatches: o.AllowUnsafePatches,
 		},
-		Namespace:   o.Manager.Namespace,
-		WatchFilter: o.Manager.WatchFilter,
-		Events:      events.NewRecorder(mgr.GetClient(), providerName),
-		SyncPeriod:  o.Manager.SyncPeriod,
+		Namespace: o.Manager.Namespace,
+		Shard:     o.shard(),
+		DefaultLease: client.ObjectKey{
+			Namespace: cmp.Or(o.Manager.LeaderElectionNamespace, os.Getenv(envPodNamespace)), Name: providerName,
+		},
+		Events:     events.NewRecorder(mgr.GetClient(), providerName),
+		SyncPeriod: o.Manager.SyncPeriod,
 	}
 	reconciler.Management, reconciler.Hosts = mgr.GetClient(), remote.NewPool(direct, controller.WatchedOnHost())
 	reconciler.Hosts.MaxWorkers = max(1, o.Manager.Concurrency(controller.Kind).MaxConcurrentReconciles*2/3)
@@ -156,7 +180,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err := admission.SetupWithManager(mgr); err != nil {
 		return err
 	}
-	source := newMetricsSource(mgr.GetCache(), o.Manager.WatchFilter, probes.EtcdStatus)
+	source := newMetricsSource(mgr.GetCache(), o.shard(), probes.EtcdStatus)
 	if err := metrics.Setup(mgr, manager.Version(), source); err != nil {
 		return err
 	}

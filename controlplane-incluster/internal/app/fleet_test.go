@@ -6,9 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -74,6 +76,10 @@ type fleet struct {
 	// client is used by the simulation. It reads from a cache to minimize the load on the API server.
 	client                client.Client
 	healthy, unresponsive []client.ObjectKey
+	// servers maps each cluster to its *k0scluster.Server.
+	servers sync.Map
+	// labels are added to new control planes.
+	labels map[string]string
 }
 
 // Create creates the control planes one at a time, starting with the unresponsive ones.
@@ -90,19 +96,20 @@ func (f *fleet) Create(b *testing.B) {
 }
 
 // add creates a control plane for the port that listen returns, and simulates its pods.
-func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.ObjectKey) int32) client.ObjectKey {
-	b.Helper()
-	key := client.ObjectKey{Namespace: env.Namespace(b), Name: testenv.ClusterName}
-	port := listen(b, key)
-	createCluster(b, key.Namespace, func(c *controlplanev1.K0smotronControlPlane) {
+func (f *fleet) add(t testing.TB, listen func(t testing.TB, cluster client.ObjectKey) int32) client.ObjectKey {
+	t.Helper()
+	key := client.ObjectKey{Namespace: env.Namespace(t), Name: testenv.ClusterName}
+	port := listen(t, key)
+	createCluster(t, key.Namespace, func(c *controlplanev1.K0smotronControlPlane) {
 		c.Spec.Service.Type, c.Spec.Service.APIPort = controlplanev1.ServiceTypeLoadBalancer, port
+		maps.Copy(c.Labels, f.labels)
 	})
 	pods := host.Host{
 		Client: f.client, Names: desired.Names{Namespace: key.Namespace, Cluster: key.Name}, Address: "127.0.0.1",
 	}
 	// Stop polling once the control plane is up, to leave the CPU to the manager.
 	seen := &controlplanev1.K0smotronControlPlane{}
-	testenv.RunPeriodically(b, wait.Jitter(syncInterval, 0.5), func(ctx context.Context) error {
+	testenv.RunPeriodically(t, wait.Jitter(syncInterval, 0.5), func(ctx context.Context) error {
 		if meta.IsStatusConditionTrue(seen.Status.Conditions, controlplanev1.ConfigurationAppliedCondition) {
 			return nil
 		}
@@ -112,11 +119,12 @@ func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.Objec
 }
 
 // serveAPI starts the API server of a workload cluster.
-func (f *fleet) serveAPI(b *testing.B, cluster client.ObjectKey) int32 {
-	b.Helper()
+func (f *fleet) serveAPI(t testing.TB, cluster client.ObjectKey) int32 {
+	t.Helper()
 	workload := interceptor.NewClient(k0scluster.InMemory(), interceptor.Funcs{Get: withLeases})
-	front := k0scluster.Serve(b, k0scluster.Options{Management: f.client, Cluster: cluster, Workload: workload})
+	front := k0scluster.Serve(t, k0scluster.Options{Management: f.client, Cluster: cluster, Workload: workload})
 	front.Open(true)
+	f.servers.Store(cluster, front)
 	return front.Endpoint().Port
 }
 
@@ -134,11 +142,11 @@ func withLeases(
 }
 
 // serveNothing accepts connections and never responds.
-func serveNothing(b *testing.B, _ client.ObjectKey) int32 {
-	b.Helper()
-	listener, err := (&net.ListenConfig{}).Listen(b.Context(), "tcp", "127.0.0.1:0")
-	require.NoError(b, err)
-	b.Cleanup(func() { assert.NoError(b, listener.Close()) })
+func serveNothing(t testing.TB, _ client.ObjectKey) int32 {
+	t.Helper()
+	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, listener.Close()) })
 	return int32(netip.MustParseAddrPort(listener.Addr().String()).Port())
 }
 
@@ -162,10 +170,10 @@ func (f *fleet) Missing(b *testing.B) string {
 }
 
 // mismatch describes a control plane whose condition does not have the expected status, or returns "".
-func (f *fleet) mismatch(b *testing.B, key client.ObjectKey, condition string, want metav1.ConditionStatus) string {
-	b.Helper()
+func (f *fleet) mismatch(t testing.TB, key client.ObjectKey, condition string, want metav1.ConditionStatus) string {
+	t.Helper()
 	controlPlane := &controlplanev1.K0smotronControlPlane{}
-	err := f.client.Get(b.Context(), key, controlPlane)
+	err := f.client.Get(t.Context(), key, controlPlane)
 	if err == nil && meta.IsStatusConditionPresentAndEqual(controlPlane.Status.Conditions, condition, want) {
 		return ""
 	}

@@ -11,6 +11,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/shard"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/metrics"
 	"github.com/k0smotron/k0smotron/shared/quorum"
@@ -26,15 +27,16 @@ type metricsSource struct {
 	etcd etcdStatus
 }
 
-func newMetricsSource(cache client.Reader, watchFilter string, status etcdStatus) metricsSource {
+func newMetricsSource(cache client.Reader, own shard.Shard, status etcdStatus) metricsSource {
 	source := metricsSource{etcd: status}
-	source.Cache, source.Kind, source.WatchFilter = cache, "K0smotronControlPlane", watchFilter
+	source.Cache, source.Kind, source.WatchFilter, source.Shards = cache, "K0smotronControlPlane", own.Name, own.All
 	source.New = func() *controlplanev1.K0smotronControlPlane { return &controlplanev1.K0smotronControlPlane{} }
 	return source
 }
 
 // Collect implements [metrics.Source].
 func (m metricsSource) Collect(ctx context.Context, scrape metrics.Scrape) error {
+	scrape.Gauge(metrics.ManagerShards, float64(1+len(m.Shards)))
 	return m.Export(ctx, scrape, m.summarize)
 }
 

@@ -16,6 +16,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/shard"
 	"github.com/k0smotron/k0smotron/shared/metrics"
 	"github.com/k0smotron/k0smotron/shared/quorum"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -57,7 +58,7 @@ func (f *metricsFixture) collector(t *testing.T) (*metrics.Collector, client.Cli
 	provider, err := Provider()
 	require.NoError(t, err)
 	cache := fake.NewClientBuilder().WithScheme(provider.Scheme).WithObjects(f.cluster, f.controlPlane).Build()
-	source := newMetricsSource(cache, f.filter, func(client.ObjectKey) (quorum.Votes, etcd.Usage) {
+	source := newMetricsSource(cache, shard.Shard{Name: f.filter}, func(client.ObjectKey) (quorum.Votes, etcd.Usage) {
 		return quorum.Votes{Voting: 3, Healthy: 2}, etcd.Usage{InUse: 10, File: 20, Quota: 40}
 	})
 	return metrics.NewCollector(t.Context(), "v1", source), cache
@@ -108,7 +109,7 @@ func TestMetrics_IgnoreClustersOfOtherManagers(t *testing.T) {
 
 func TestMetrics_OmitLeaderIfCacheFails(t *testing.T) {
 	t.Parallel()
-	withoutKinds := newMetricsSource(fake.NewFakeClient(), "", nil)
+	withoutKinds := newMetricsSource(fake.NewFakeClient(), shard.Shard{}, nil)
 	assert.NotContains(
 		t,
 		scrape.Samples(t, metrics.NewCollector(t.Context(), "v1", withoutKinds)),

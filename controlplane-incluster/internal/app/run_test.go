@@ -5,6 +5,8 @@ package app_test
 import (
 	"net/http"
 	"os"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,8 +67,12 @@ func TestMain_ServesOnlyItsOwnCRDs(t *testing.T) { // Not parallel: it sets an e
 	}, 20*time.Second, 50*time.Millisecond)
 	require.Eventually(t, func() bool {
 		expiry := manager.Metrics(t)["k0smotron_controlplane_certificates_expiry_timestamp_seconds"].GetMetric()
-		return len(expiry) == 1 &&
-			expiry[0].GetGauge().GetValue() == float64(controlPlane.Status.CertificatesExpiryDate.Unix())
+		for _, series := range expiry {
+			if strings.Contains(series.String(), strconv.Quote(namespace)) {
+				return series.GetGauge().GetValue() == float64(controlPlane.Status.CertificatesExpiryDate.Unix())
+			}
+		}
+		return false
 	}, 20*time.Second, 50*time.Millisecond)
 }
 

@@ -26,6 +26,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/shard"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
@@ -131,7 +132,7 @@ func (r BackupReconciler) Reconcile(ctx context.Context, request ctrl.Request) (
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	if !contract.IsWatched(controlPlane, r.base.WatchFilter) {
+	if r.base.Shard.Next(controlPlane) != shard.Manage {
 		run.releaseSlot()
 		return ctrl.Result{}, nil
 	}

@@ -19,6 +19,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/shard"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
@@ -36,7 +37,7 @@ func (r BackupReconciler) startedJobs(ctx context.Context) (started []queue.Job,
 		controlPlane := &all.Items[i]
 		key := client.ObjectKey{Namespace: controlPlane.Namespace, Name: ownerClusterName(controlPlane)}
 		// An invalid owner reference must not make the request fail, which would stop the backups of all clusters.
-		if controlPlane.Spec.Backup.Name() == "" || !contract.IsWatched(controlPlane, r.base.WatchFilter) ||
+		if controlPlane.Spec.Backup.Name() == "" || r.base.Shard.Next(controlPlane) != shard.Manage ||
 			len(validation.IsDNS1123Subdomain(key.Name)) > 0 {
 			continue
 		}

@@ -30,6 +30,9 @@ func (r *Reconciler) Finalizers() finalizer.Reconciler {
 
 // SetupFinalizers registers two controllers, so that unreachable remote hosts do not delay other deletions.
 func (r *Reconciler) SetupFinalizers(mgr ctrl.Manager) error {
+	if !r.Shard.ReleasesOrphans() {
+		return nil
+	}
 	return errors.Join(
 		r.Finalizers().Register(mgr.GetCache(), ctrl.NewControllerManagedBy(mgr).Named("datafinalizer"), mayBeProtected),
 		r.Finalizers().Register(mgr.GetCache(), ctrl.NewControllerManagedBy(mgr).Named("hostcleanup"), isHostAccess))

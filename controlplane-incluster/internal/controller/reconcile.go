@@ -28,9 +28,9 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/report"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/shard"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/quorum"
@@ -40,7 +40,7 @@ import (
 // requestTimeout limits each request to a workload cluster or its etcd.
 const requestTimeout = 3 * time.Second
 
-// Reconciler reconciles K0smotronControlPlanes. Events, WatchFilter and SyncPeriod are optional. Each reconcile
+// Reconciler reconciles K0smotronControlPlanes. Events, Shard and SyncPeriod are optional. Each reconcile
 // works on a [scope], so state that outlives it must be behind a pointer.
 type Reconciler struct {
 	// Client reads from the cache.
@@ -60,8 +60,9 @@ type Reconciler struct {
 	// Clock is read once per reconcile.
 	Clock    clock.PassiveClock
 	Provider desired.Provider
-	// WatchFilter limits the controller to objects with this value of the label cluster.x-k8s.io/watch-filter.
-	WatchFilter string
+	// Shard selects the control planes of this manager. DefaultLease is the leader election Lease of the default shard.
+	Shard        shard.Shard
+	DefaultLease client.ObjectKey
 	// Namespace is the namespace to which the manager is limited, or "".
 	Namespace string
 	// SyncPeriod is the maximum time between two reconciles of a control plane, or 0 for no limit. The actual interval
@@ -85,15 +86,19 @@ type Reconciler struct {
 // Reconcile moves one control plane toward its spec and updates its status.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	controlPlane, err := find[controlplanev1.K0smotronControlPlane](ctx, request.NamespacedName, r.Client)
-	if controlPlane == nil && err == nil {
-		r.Workloads.Forget(request.NamespacedName) // The finalizer may have been removed by another client.
-		r.Hosts.Forget(request.NamespacedName)
-	}
-	// Check the filter here as well, because watches on children enqueue their control plane regardless of it.
-	if controlPlane == nil || !contract.IsWatched(controlPlane, r.WatchFilter) {
+	if err != nil {
 		return ctrl.Result{}, err
 	}
-	return r.limitWorkers(ctx, controlPlane, r.newScope().run)
+	if controlPlane != nil && r.Shard.Next(controlPlane) == shard.Manage {
+		return r.limitWorkers(ctx, controlPlane, r.newScope().run)
+	}
+	// Another manager is responsible, or another client may have removed the finalizer.
+	r.Workloads.Forget(request.NamespacedName)
+	r.Hosts.Forget(request.NamespacedName)
+	if controlPlane == nil {
+		return ctrl.Result{}, nil
+	}
+	return r.changeShard(ctx, controlPlane)
 }
 
 func (r *scope) run(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) (ctrl.Result, error) {

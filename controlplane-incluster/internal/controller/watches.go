@@ -11,9 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/util/workqueue"
-	"sigs.k8s.io/cluster-api/util/predicates"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
@@ -56,14 +54,12 @@ const (
 
 // SetupWithManager registers the controller and its watches. probes enqueues a control plane when its probe result changes.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, probes source.Source, options ctrlcontroller.Options) error {
-	log := mgr.GetLogger().WithValues("controller", Kind)
 	options.RateLimiter = workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](minBackoff, maxBackoff)
 	b := ctrl.NewControllerManagedBy(mgr).
 		Named(Kind).
 		// Ignore cache resyncs, which would enqueue every control plane once per watched kind.
 		WithEventFilter(predicate.ResourceVersionChangedPredicate{}).
-		For(&controlplanev1.K0smotronControlPlane{},
-			builder.WithPredicates(predicates.ResourceHasFilterLabel(mgr.GetScheme(), log, r.WatchFilter))).
+		For(&controlplanev1.K0smotronControlPlane{}).
 		Watches(&controlplanev1.K0smotronRestore{}, handler.EnqueueRequestsFromMapFunc(r.forRestore)).
 		WatchesRawSource(probes).
 		WithOptions(options)

@@ -114,11 +114,13 @@ func TestWatches_RepairDrift(t *testing.T) {
 func TestReconcile_HonorsWatchFilter(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	f.reconciler.WatchFilter = "mine"
+	f.reconciler.Shard.Name = "mine"
 	f.reconcile()
 	assert.Empty(t, f.controlPlane.Finalizers)
 
 	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Labels[clusterv1.WatchLabel] = "mine" })
+	f.reconcile()
+	assert.Equal(t, "mine", f.controlPlane.Status.Shard)
 	f.reconcile()
 	assert.NotEmpty(t, f.controlPlane.Finalizers)
 }

@@ -13,6 +13,7 @@ const (
 	Initialized               = "Initialized"
 	InfrastructureProvisioned = "InfrastructureProvisioned"
 	InfrastructureRefSet      = "InfrastructureRefSet"
+	ShardChanged              = "ShardChanged"
 	ClusterConfigApplied      = "ClusterConfigApplied"
 	CertificateRenewed        = "CertificateRenewed"
 	RolloutStarted            = "RolloutStarted"

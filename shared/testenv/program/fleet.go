@@ -86,19 +86,25 @@ func (p *Program) Measure(b *testing.B, fleet Fleet, limits Limits) {
 func (p *Program) waitUntilIdle(b *testing.B, fleet Fleet, round time.Duration) time.Duration {
 	b.Helper()
 	started := time.Now()
-	for missing := fleet.Missing(b); missing != ""; missing = fleet.Missing(b) {
-		if b.Failed() || time.Since(started) > fleetTimeout {
-			require.FailNow(b, "not up to date", missing)
-		}
-		time.Sleep(time.Second)
-	}
-	took := time.Since(started)
+	took := waitUntilUpToDate(b, fleet)
 	for before := -1.0; before != p.Metrics(b).writes(""); {
 		require.Less(b, time.Since(started), fleetTimeout, "the manager should stop writing")
 		before = p.Metrics(b).writes("")
 		time.Sleep(round)
 	}
 	return took
+}
+
+func waitUntilUpToDate(b *testing.B, fleet Fleet) time.Duration {
+	b.Helper()
+	started := time.Now()
+	for missing := fleet.Missing(b); missing != ""; missing = fleet.Missing(b) {
+		if b.Failed() || time.Since(started) > fleetTimeout {
+			require.FailNow(b, "not up to date", missing)
+		}
+		time.Sleep(time.Second)
+	}
+	return time.Since(started)
 }
 
 func (p *Program) idleWrites(b *testing.B, fleet Fleet, limits Limits) float64 {

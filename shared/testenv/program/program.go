@@ -11,8 +11,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -33,7 +35,9 @@ type Program struct {
 	kubeconfig      string
 	health, metrics string
 	arguments       []string
+	binary          string
 	process         int
+	stop            func()
 }
 
 // New prepares a manager without starting it. arguments contains the provider-specific flags.
@@ -84,19 +88,45 @@ func (p *Program) Run(t *testing.T, main func(ctx context.Context, arguments []s
 func (p *Program) Start(t testing.TB, dir string) {
 	t.Helper()
 	p.OwnedBy(t, p.provider.Label)
-	binary := filepath.Join(t.TempDir(), "manager")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", binary, ".")
+	p.binary = filepath.Join(t.TempDir(), "manager")
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", p.binary, ".")
 	build.Dir = dir
 	output, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", output)
+	p.Restart(t)
+}
+
+// StartPeer runs a second manager with additional arguments. The API server does not call its webhooks.
+func (p *Program) StartPeer(t testing.TB, arguments ...string) *Program {
+	t.Helper()
+	peer := *p
+	peer.health, peer.metrics, peer.stop = freeAddress(t), freeAddress(t), nil
+	_, port, _ := strings.Cut(freeAddress(t), ":")
+	peer.arguments = slices.Concat(p.arguments, arguments,
+		[]string{"--diagnostics-address=" + peer.metrics, "--health-addr=" + peer.health, "--webhook-port=" + port})
+	peer.Restart(t)
+	return &peer
+}
+
+// Stop shuts down the process that Start has started, if it is running.
+func (p *Program) Stop() {
+	if p.stop != nil {
+		p.stop()
+	}
+}
+
+// Restart replaces the process that Start has started, and waits until the new one is ready.
+func (p *Program) Restart(t testing.TB) {
+	t.Helper()
+	p.Stop()
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
-	command := exec.CommandContext(context.WithoutCancel(t.Context()), binary, p.arguments...)
+	command := exec.CommandContext(context.WithoutCancel(t.Context()), p.binary, p.arguments...)
 	command.Env = append(os.Environ(), "KUBECONFIG="+p.kubeconfig, "GOGC=")
 	command.Stdout, command.Stderr = log, log
 	require.NoError(t, command.Start())
 	p.process = command.Process.Pid
-	t.Cleanup(func() {
+	p.stop = sync.OnceFunc(func() {
 		assert.NoError(t, command.Process.Signal(os.Interrupt))
 		assert.NoError(t, command.Wait())
 		assert.NoError(t, log.Close())
@@ -104,6 +134,7 @@ func (p *Program) Start(t testing.TB, dir string) {
 			t.Logf("the end of the program's log:\n%s", tail(t, log.Name()))
 		}
 	})
+	t.Cleanup(p.stop)
 	p.WaitForStatus(t, "/readyz", http.StatusOK)
 }
 

@@ -34,6 +34,9 @@ spec:
       containers:
       - args:
         - --leader-elect
+        {{- range .Values.shards }}
+        - --shards={{ . }}
+        {{- end }}
         - --diagnostics-address=:8443
         - --insecure-diagnostics=false
         - --allow-unsafe-patches={{ .Values.allowUnsafePatches }}

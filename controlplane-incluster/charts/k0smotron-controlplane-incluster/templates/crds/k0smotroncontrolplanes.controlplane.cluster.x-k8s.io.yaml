@@ -3115,6 +3115,12 @@ spec:
                 maxLength: 4096
                 minLength: 1
                 type: string
+              shard:
+                description: shard is the --watch-filter of the manager that reconciles
+                  this control plane. It is empty for the default manager.
+                maxLength: 63
+                minLength: 1
+                type: string
               upToDateReplicas:
                 description: upToDateReplicas is the number of control plane pods
                   that match the current spec.

@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: Apache-2.0
+# Generated from config/default by `make chart`. Do not edit.
+{{- range .Values.shards }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  labels:
+    cluster.x-k8s.io/provider: control-plane-k0smotron
+    control-plane: controller-manager
+    shard: {{ quote . }}
+    {{- range $key, $value := $.Values.podLabels }}
+    {{ quote $key }}: {{ quote $value }}
+    {{- end }}
+  name: k0smotron-controlplane-incluster-controller-manager-{{ . }}
+  namespace: {{ $.Values.namespace | quote }}
+spec:
+  replicas: {{ $.Values.replicas }}
+  selector:
+    matchLabels:
+      control-plane: controller-manager
+      shard: {{ quote . }}
+  template:
+    metadata:
+      {{- with $.Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
+      labels:
+        control-plane: controller-manager
+        shard: {{ quote . }}
+        {{- range $key, $value := $.Values.podLabels }}
+        {{ quote $key }}: {{ quote $value }}
+        {{- end }}
+    spec:
+      {{- with $.Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      containers:
+      - args:
+        - --leader-elect
+        - --watch-filter={{ . }}
+        {{- range $.Values.shards }}
+        - --shards={{ . }}
+        {{- end }}
+        - --diagnostics-address=:8443
+        - --insecure-diagnostics=false
+        - --allow-unsafe-patches={{ $.Values.allowUnsafePatches }}
+        {{- range $.Values.extraArgs }}
+        - {{ quote . }}
+        {{- end }}
+        command:
+        - /manager
+        env:
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.namespace
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        envFrom:
+        - secretRef:
+            name: k0smotron-proxy
+            optional: true
+        image: {{ $.Values.image.repository }}:{{ $.Values.image.tag }}
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 5
+        livenessProbe:
+          httpGet:
+            path: /healthz
+            port: healthz
+        name: manager
+        ports:
+        - containerPort: 9443
+          name: webhook-server
+          protocol: TCP
+        - containerPort: 9440
+          name: healthz
+          protocol: TCP
+        - containerPort: 8443
+          name: metrics
+          protocol: TCP
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: healthz
+          periodSeconds: 2
+        {{- with $.Values.resources }}
+        resources: {{- toYaml . | nindent 10 }}
+        {{- end }}
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          privileged: false
+          readOnlyRootFilesystem: true
+        volumeMounts:
+        - mountPath: /etc/k0smotron/ca-bundle
+          name: ca-bundle
+          readOnly: true
+        - mountPath: /tmp/k8s-webhook-server/serving-certs
+          name: cert
+          readOnly: true
+        - mountPath: /etc/k0smotron/metrics-client
+          name: metrics-client
+          readOnly: true
+      {{- with $.Values.imagePullSecrets }}
+      imagePullSecrets: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with $.Values.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with $.Values.priorityClassName }}
+      priorityClassName: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: k0smotron-controlplane-incluster-manager
+      terminationGracePeriodSeconds: 20
+      {{- with $.Values.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with $.Values.topologySpreadConstraints }}
+      topologySpreadConstraints: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      volumes:
+      - configMap:
+          name: k0smotron-ca-bundle
+          optional: true
+        name: ca-bundle
+      - name: cert
+        secret:
+          secretName: k0smotron-controlplane-incluster-webhook-service-cert
+      - name: metrics-client
+        secret:
+          items:
+          - key: tls.crt
+            path: tls.crt
+          optional: true
+          secretName: k0smotron-controlplane-incluster-metrics-client
+{{- end }}
