@@ -35,17 +35,6 @@ func (a *Applier) RemoveAnnotation(ctx context.Context, object client.Object, ke
 	return client.IgnoreNotFound(a.patchAnnotations(ctx, object, rest))
 }
 
-// ReplaceAnnotation atomically removes the annotation old and sets the annotation key.
-func (a *Applier) ReplaceAnnotation(ctx context.Context, object client.Object, old, key, value string) error {
-	annotations := maps.Clone(object.GetAnnotations())
-	if annotations == nil {
-		annotations = map[string]string{}
-	}
-	delete(annotations, old)
-	annotations[key] = value
-	return a.patchAnnotations(ctx, object, annotations)
-}
-
 func (a *Applier) patchAnnotations(ctx context.Context, object client.Object, annotations map[string]string) error {
 	from, err := a.header(object, object)
 	if err != nil {

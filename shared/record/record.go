@@ -96,3 +96,11 @@ func (f Format[T]) Set(object metav1.Object, value T) {
 	annotations[f.Key] = f.Encode(value)
 	object.SetAnnotations(annotations)
 }
+
+// IgnoreMalformed returns err only if it wraps ErrNewer. It is for records that the manager can rebuild.
+func IgnoreMalformed(err error) error {
+	if errors.Is(err, ErrNewer) {
+		return err
+	}
+	return nil
+}

@@ -34,7 +34,7 @@ func planMove(s *state.State, p *plan.Plan) {
 	}
 	p.Requeue(time.Minute) // Jobs are not watched.
 	job := backupJob(s, moveJobID(s), p.Deployment.Spec.Template, p.EtcdStatefulSets[0].Spec.Template)
-	job.Annotations = map[string]string{jobs.InputsAnnotation: settingsHash(s)}
+	stored.Inputs.Set(job, stored.InputsRecord{SettingsHash: settingsHash(s)})
 	job.Spec.TTLSecondsAfterFinished = new(int32(jobs.RetryDelay.Seconds())) // A failed Job is recreated after it expires.
 	for _, a := range slices.Backward(attempts(s)) {
 		if a.verified {
@@ -42,7 +42,7 @@ func planMove(s *state.State, p *plan.Plan) {
 			return
 		}
 	}
-	if live := s.Backup.MoveJob; live != nil && live.Annotations[jobs.InputsAnnotation] != settingsHash(s) {
+	if live := s.Backup.MoveJob; live != nil && stored.Inputs.Get(live).SettingsHash != settingsHash(s) {
 		p.Delete(backedUp, live, settingsChanged)
 	} else if !deleteInterruptedJob(p, backedUp, job.Name, s.Backup.Pods) && bucketSecretsProblem(s) == "" {
 		p.AddWithEvent(

@@ -14,6 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -152,7 +153,7 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 			plan.PatchMetadata{Object: volume.Claim, SetAnnotations: volume.Annotations(next)},
 		)
 	case deleteInterruptedJob(p, etcdHealthy, r.JobName(s), s.Backup.RestorePods):
-	case job != nil && job.Annotations[jobs.InputsAnnotation] != r.inputs(s):
+	case job != nil && stored.Inputs.Get(job).SettingsHash != r.inputs(s):
 		p.Delete(etcdHealthy, job, settingsChanged)
 	case slices.ContainsFunc(restorePods(s, r.Target), jobs.Active):
 		r.deleteOtherJobs(s, p)

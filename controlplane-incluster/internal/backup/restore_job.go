@@ -16,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
@@ -37,7 +38,7 @@ func (r *Restore) job(s *state.State, spec desired.Etcd) *batchv1.Job {
 		Ordinal: r.Target.Ordinal, Claim: claim.UID, Quota: quotaOf(claim), From: r.From, History: historyLocation(s),
 		Storage: s.Identity.Storage, Now: s.Now,
 	})
-	job.Annotations = map[string]string{jobs.InputsAnnotation: r.inputs(s)}
+	stored.Inputs.Set(job, stored.InputsRecord{SettingsHash: r.inputs(s)})
 	return job
 }
 

@@ -83,7 +83,7 @@ func (r *Reconciler) readWithoutHost(ctx context.Context, s *state.State, capi *
 	if err == nil && s.Deleting() && s.ControlPlane.Spec.Ingress.IsSet() {
 		err = r.readLeases(ctx, s)
 	}
-	return err
+	return cmp.Or(err, s.CheckRecords())
 }
 
 // readHostOwner trusts the cache only to confirm that the Cluster still owns its objects.

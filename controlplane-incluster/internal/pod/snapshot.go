@@ -21,6 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
 // fileSnapshot is a symlink in the work directory that points the restore container to the new snapshot.
@@ -141,23 +142,24 @@ func (s *Snapshotter) prepare(ctx context.Context, config clientv3.Config) (snap
 }
 
 func (s *Snapshotter) record(ctx context.Context, client clientv3.KV) error {
-	record := snapshots.Record{Prefix: s.Prefix, Pairs: map[pki.Purpose]pki.Pair{}}
+	cluster := snapshots.Record{Prefix: s.Prefix, Pairs: map[pki.Purpose]pki.Pair{}}
 	var err error
-	if record.Storage, err = sidecar.StorageID(s.Storage); err != nil {
+	if cluster.Storage, err = sidecar.StorageID(s.Storage); err != nil {
 		return err
 	}
 	for _, purpose := range pki.Purposes() {
 		if purpose == pki.EtcdCA {
 			continue
 		}
-		if record.Pairs[purpose], err = readPair(s.PKI, purpose); err != nil {
+		if cluster.Pairs[purpose], err = readPair(s.PKI, purpose); err != nil {
 			return err
 		}
 	}
-	text := snapshots.RecordFormat().Encode(record)
+	text := snapshots.RecordFormat().Encode(cluster)
 	stored, err := client.Get(ctx, snapshots.RecordKey)
 	if err == nil && len(stored.Kvs) > 0 {
-		_, err = snapshots.RecordFormat().Decode(string(stored.Kvs[0].Value)) // A newer record must not be overwritten.
+		_, err = snapshots.RecordFormat().Decode(string(stored.Kvs[0].Value))
+		err = record.IgnoreMalformed(err)
 	}
 	if err == nil && (len(stored.Kvs) == 0 || string(stored.Kvs[0].Value) != text) {
 		_, err = client.Put(ctx, snapshots.RecordKey, text)

@@ -53,12 +53,13 @@ func (b *Backups) ClusterKey() types.NamespacedName {
 	return types.NamespacedName{Namespace: b.Names.Namespace, Name: b.Names.Cluster}
 }
 
-// RecordedRestores returns the restores that are recorded on the identity Secret, which may be nil, or else the control
-// plane's copy. It returns an error if either record is unreadable.
+// RecordedRestores returns the restores that are recorded on the identity Secret, which may be nil, and on the control
+// plane. It returns an error if either record is unreadable.
 func RecordedRestores(identity *corev1.Secret, controlPlane metav1.Object) (catalog.Restores, error) {
-	results, err := catalog.ResultsFormat().Read(controlPlane)
-	if err == nil && identity != nil && identity.Annotations[catalog.ResultAnnotation] != "" {
-		results, err = catalog.ResultsFormat().Read(identity)
+	mirrored, err := catalog.ResultsFormat().Read(controlPlane)
+	if err != nil || identity == nil || identity.Annotations[catalog.ResultAnnotation] == "" {
+		return mirrored.Restores, err
 	}
-	return results.Restores, err
+	results, err := catalog.ResultsFormat().Read(identity)
+	return results.Restores.Merge(mirrored.Restores), err
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
@@ -21,7 +22,7 @@ import (
 // based on such a snapshot, because an unreadable record looks like a missing one and would be overwritten.
 func (s *State) CheckRecords() error {
 	errs := []error{
-		clusterconfig.Record.Check(s.ControlPlane),
+		record.IgnoreMalformed(clusterconfig.Record.Check(s.ControlPlane)),
 		stored.MovedData.Check(s.ControlPlane),
 		checkSecretRecord(desired.ConstraintsRecord, s.IdentitySecret),
 		checkSecretRecord(stored.EtcdSize, s.IdentitySecret),
@@ -51,6 +52,11 @@ func (s *State) checkRevisionRecords() error {
 	}
 	for i := range s.Settings.MountCopies {
 		errs = append(errs, stored.Inputs.Check(&s.Settings.MountCopies[i]))
+	}
+	for _, job := range []*batchv1.Job{s.Backup.RestoreJob, s.Backup.MoveJob} {
+		if job != nil {
+			errs = append(errs, stored.Inputs.Check(job))
+		}
 	}
 	for i := range s.K0s.Pods {
 		errs = append(errs, stored.Inputs.Check(&s.K0s.Pods[i]))

@@ -43,9 +43,10 @@ type RolloutRecord struct {
 	Template json.RawMessage `json:"template,omitempty"`
 }
 
-// InputsRecord contains the inputs of a Secret or pod that cannot be derived from its content.
+// InputsRecord contains the inputs of a Secret, Job or pod that cannot be derived from its content.
 type InputsRecord struct {
-	// SettingsHash on a revision Secret is the hash of its inputs without credentials.
+	// SettingsHash on a revision Secret is the hash of its inputs without credentials. The Job of a restore or a move is
+	// recreated when its SettingsHash changes.
 	SettingsHash string `json:"settingsHash,omitempty"`
 	// Secret on the copy of a mounted Secret is the name of the original.
 	Secret string `json:"secret,omitempty"`

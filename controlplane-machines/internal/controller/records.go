@@ -15,7 +15,11 @@ import (
 
 // checkRecords stops the management of a control plane whose records are unreadable, as after a provider downgrade.
 func (o *observation) checkRecords() {
-	if err := records.Check(o.ControlPlane, o.machines); err != nil && o.mode == decide.Manage {
+	err := records.Check(o.ControlPlane, o.machines)
+	if recovery := o.ownership.Recovery; err == nil && recovery != nil {
+		err = record.IgnoreMalformed(records.ControlPlane.Check(recovery))
+	}
+	if err != nil && (o.mode == decide.Manage || o.mode == decide.Inherit) {
 		o.mode, o.Ownership = decide.Standby, report.Problem{Reason: record.UnreadableReason, Message: err.Error()}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
+	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -37,7 +38,8 @@ type Authority struct {
 // Authorize selects the mode of a reconcile, before any other decision. The Machines belong to the Cluster: only the
 // control plane that the Cluster references manages them, and they are deleted only with the Cluster.
 func Authorize(o state.Ownership) Authority {
-	if err := o.CheckIdentity(); err != nil {
+	// A copy is quarantined even if some of its other records are unreadable.
+	if err := o.CheckIdentity(); err != nil && identity.Stored(o.Recovery).Classify(o.Cluster) != identity.Copied {
 		return Authority{Standby, record.UnreadableReason, err.Error()}
 	}
 	if original, _ := o.CopyOf(); original != "" {

@@ -99,7 +99,7 @@ type Update struct {
 
 // Check returns an error if any record is unreadable.
 func Check(controlPlane metav1.Object, machines []*clusterv1.Machine) error {
-	err := cmp.Or(ControlPlane.Check(controlPlane), clusterconfig.Record.Check(controlPlane))
+	err := cmp.Or(ControlPlane.Check(controlPlane), record.IgnoreMalformed(clusterconfig.Record.Check(controlPlane)))
 	for _, machine := range machines {
 		err = cmp.Or(err, Machine.Check(machine), InPlace.Check(machine))
 	}

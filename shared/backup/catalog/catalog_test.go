@@ -112,3 +112,11 @@ func TestRead_DiscardsMalformedCatalog(t *testing.T) {
 		assert.Zero(t, c)
 	}
 }
+
+func TestRestores_MergeKeepsFinishedResults(t *testing.T) {
+	t.Parallel()
+	active := catalog.Restore{Name: "first", Result: catalog.RestoringReason}
+	older, newer := catalog.Restores{active}, catalog.Restores{active.Skipped("x"), {Name: "second", Result: catalog.SkippedReason}}
+	assert.ElementsMatch(t, newer, older.Merge(newer))
+	assert.Equal(t, newer, newer.Merge(older))
+}

@@ -38,7 +38,7 @@ func (c *Catalog) Import(object metav1.Object) {
 	}
 }
 
-// Pending reports whether a backup object has no result. An unreadable result counts as one.
+// Pending reports whether a backup object has no result. An object with an unreadable result is not pending.
 func (c *Catalog) Pending(object metav1.Object) bool {
 	_, finished := c.Find(object.GetName())
 	return !finished && ResultsFormat().Check(object) == nil
@@ -91,11 +91,28 @@ func (r Restores) Find(object metav1.Object, snapshot string) (Restore, bool) {
 
 // With returns a copy in which restore is the newest entry.
 func (r Restores) With(restore Restore) Restores {
-	others := slices.DeleteFunc(slices.Clone(r), func(other Restore) bool {
-		return other.Name == restore.Name && other.Snapshot == restore.Snapshot
-	})
+	others := slices.DeleteFunc(slices.Clone(r), restore.sameRequest)
 	return append(others[max(0, len(others)+1-maxRestores):], restore)
 }
 
 // HasRoom reports whether another record can be added without dropping the oldest one.
 func (r Restores) HasRoom() bool { return len(r) < maxRestores }
+
+// Merge adds the finished requests of another copy of the list, so that restoring an older copy loses no result.
+func (r Restores) Merge(other Restores) Restores {
+	merged := slices.Clone(r)
+	for _, restore := range slices.Backward(other) {
+		switch i := slices.IndexFunc(merged, restore.sameRequest); {
+		case restore.Active():
+		case i < 0 && merged.HasRoom():
+			merged = slices.Insert(merged, 0, restore)
+		case i >= 0 && merged[i].Active():
+			merged[i] = restore
+		}
+	}
+	return merged
+}
+
+func (r Restore) sameRequest(other Restore) bool {
+	return r.Name == other.Name && r.Snapshot == other.Snapshot
+}

@@ -23,9 +23,6 @@ const (
 	// stagingPath is on the member's volume, which has room for two copies of the database. A restore therefore needs no
 	// ephemeral storage, and its resources do not depend on the size of the snapshot.
 	stagingPath = etcd.VolumePath + "/restoring"
-
-	// InputsAnnotation is a hash of the settings with which a restore Job was created.
-	InputsAnnotation = "k0smotron.io/job-inputs"
 )
 
 // Restore describes the restore of a snapshot into the volume of a member that has not started yet.
