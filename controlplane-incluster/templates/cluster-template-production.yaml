@@ -45,6 +45,7 @@ spec:
     minDomains: 3
     topologyKey: ${TOPOLOGY_KEY:=topology.kubernetes.io/zone}
     whenUnsatisfiable: DoNotSchedule
+    matchLabelKeys: [pod-template-hash] # Old k0s pods must not block or skew a rollout.
   resources:
     requests: {cpu: "1", memory: 2Gi}
     limits: {memory: 3Gi}

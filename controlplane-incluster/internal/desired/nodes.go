@@ -34,7 +34,8 @@ func NeedsSingleNode(claims map[string]*corev1.PersistentVolumeClaim, replicas i
 			continue
 		}
 		switch modes := slices.Concat(claim.Spec.AccessModes, claim.Status.AccessModes); {
-		case slices.Contains(modes, corev1.ReadWriteMany), slices.Contains(modes, corev1.ReadOnlyMany):
+		// The status lists every mode of the volume. A disk that also supports ReadOnlyMany still has only one writer.
+		case slices.Contains(modes, corev1.ReadWriteMany), slices.Contains(claim.Spec.AccessModes, corev1.ReadOnlyMany):
 		case slices.Contains(modes, corev1.ReadWriteOncePod):
 			return false, fmt.Errorf("the k0s pods mount PersistentVolumeClaim %s, which is ReadWriteOncePod, but a "+
 				"rollout runs two pods; use a ReadWriteOnce or ReadWriteMany claim in spec.mounts, spec.manifests and "+
@@ -87,8 +88,18 @@ func (k K0s) requireSameNode(template *corev1.PodTemplateSpec) {
 		*preferred = append(*preferred, corev1.WeightedPodAffinityTerm{Weight: 100, PodAffinityTerm: term})
 	}
 	template.Spec.Affinity = affinity
-	// A mandatory spread would exclude that Node.
+	// A mandatory spread, or a rule for one pod per Node, would exclude that Node.
 	template.Spec.TopologySpreadConstraints = nil
+	if anti := affinity.PodAntiAffinity; anti != nil {
+		terms := &anti.RequiredDuringSchedulingIgnoredDuringExecution
+		*terms = slices.DeleteFunc(*terms, k.selectsOnlyOwnPods)
+	}
+}
+
+// selectsOnlyOwnPods reports whether a term is limited to the k0s pods of this control plane.
+func (k K0s) selectsOnlyOwnPods(term corev1.PodAffinityTerm) bool {
+	return term.LabelSelector != nil && term.NamespaceSelector == nil && len(term.Namespaces) == 0 &&
+		labels.SelectorFromSet(k.Names.Selector(RoleControlPlane)).Matches(labels.Set(term.LabelSelector.MatchLabels))
 }
 
 func allowNodeRemoval(template *corev1.PodTemplateSpec) {

@@ -22,6 +22,14 @@ var plainValue = regexp.MustCompile(`^[\w .,:/-]*$`)
 // sourceFilter matches the names of annotations that are meant to restrict client addresses.
 var sourceFilter = regexp.MustCompile(`(allow|deny|white|black)[-_]?list|source-range`)
 
+// haproxyFilter matches the source filters of the HAProxy controllers. Each ignores the names that the others use.
+var haproxyFilter = regexp.MustCompile(`^(haproxy\.(org|com)/(allow-|deny-|white|black)list|` +
+	`haproxy-ingress\.github\.io/(allow|deny|white)list-source-range|` +
+	`haproxy\.router\.openshift\.io/ip_(allow|white)list)$`)
+
+// otherController matches the names of IngressClasses that do not belong to HAProxy.
+var otherController = regexp.MustCompile(`nginx|traefik`)
+
 // checkAnnotations rejects source filters that would leave the API server open. Unless allowUnsafe is set, it returns
 // [patches.ErrRestricted] for annotations that can affect more than their own route.
 func checkAnnotations(spec controlplanev1.IngressSpec, allowUnsafe bool) error {
@@ -45,7 +53,7 @@ func isKnown(key string) bool {
 		"ssl-passthrough", "tls-passthrough", "termination", "backend-protocol", "ssl-redirect", "force-ssl-redirect",
 		"ingress.class", "router.entrypoints", "allow-list", "deny-list", "allowlist-source-range", "denylist-source-range",
 		"whitelist-source-range", "proxy-connect-timeout", "proxy-read-timeout", "proxy-send-timeout", "timeout",
-		"timeout-server", "timeout-tunnel",
+		"timeout-server", "timeout-tunnel", "ip_allowlist", "ip_whitelist",
 	}, path.Base(key))
 }
 
@@ -58,8 +66,10 @@ func ignoredBecause(spec controlplanev1.IngressSpec, key string) string {
 		return "TLSRoutes do not use Ingress annotations"
 	case strings.Contains(prefix, "nginx") && name != "ssl-passthrough":
 		return "nginx ignores it for TLS passthrough"
-	case sourceFilter.MatchString(name) && !strings.Contains(prefix, "haproxy"):
-		return "only the annotations of HAProxy are known to filter TLS passthrough"
+	case sourceFilter.MatchString(name) && !haproxyFilter.MatchString(key):
+		return "no ingress controller is known to apply it to TLS passthrough"
+	case sourceFilter.MatchString(name) && otherController.MatchString(spec.ClassName):
+		return "it requires HAProxy, but className is " + spec.ClassName
 	}
 	return ""
 }

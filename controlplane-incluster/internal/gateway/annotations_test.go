@@ -26,7 +26,7 @@ func TestAnnotations_TakeEffectOrAreReported(t *testing.T) {
 	t.Parallel()
 	const nginx = "nginx.ingress.kubernetes.io/"
 	for _, tc := range []struct {
-		key                                   string
+		key, class                            string
 		tlsRoute, external, rejected, warning bool
 	}{
 		{key: nginx + "allowlist-source-range", rejected: true},
@@ -37,6 +37,11 @@ func TestAnnotations_TakeEffectOrAreReported(t *testing.T) {
 		{key: "haproxy.org/allow-list", tlsRoute: true, rejected: true},
 		{key: "haproxy.router.openshift.io/ip_allowlist", tlsRoute: true, rejected: true},
 		{key: "haproxy.org/deny-list", external: true, rejected: true},
+		{key: "haproxy.org/allowlist-source-range", rejected: true},
+		{key: "haproxy.router.openshift.io/allow-list", rejected: true},
+		{key: "haproxy.org/allow-list", class: "traefik", rejected: true},
+		{key: "haproxy.router.openshift.io/ip_allowlist", class: "openshift-default", warning: true},
+		{key: "haproxy-ingress.github.io/allowlist-source-range", warning: true},
 		{key: "haproxy.org/allow-list", warning: true},
 		{key: nginx + "proxy-read-timeout", warning: true},
 		{key: "haproxy.org/timeout-server", tlsRoute: true, warning: true},
@@ -46,7 +51,7 @@ func TestAnnotations_TakeEffectOrAreReported(t *testing.T) {
 		s := &state.State{ControlPlane: &controlplanev1.K0smotronControlPlane{}, Cluster: &state.Cluster{Name: "tiger"}}
 		spec := &s.ControlPlane.Spec
 		spec.Ingress = withAnnotation(tc.key, "192.0.2.1/32")
-		spec.Ingress.Deploy = new(!tc.external)
+		spec.Ingress.Deploy, spec.Ingress.ClassName = new(!tc.external), tc.class
 		if tc.tlsRoute {
 			require.NoError(t, json.Unmarshal([]byte(`[{"name": "shared"}]`), &spec.Ingress.ParentRefs))
 		}
