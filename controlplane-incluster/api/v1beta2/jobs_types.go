@@ -31,7 +31,7 @@ type JobsSpec struct {
 	// +kubebuilder:validation:MaxItems=64
 	Tolerations []corev1.Toleration `json:"tolerations,omitempty"`
 
-	// priorityClassName is the PriorityClass of the pods. They do not inherit spec.priorityClassName, so that they do not
+	// priorityClassName is the PriorityClass of the pods. Only restores inherit spec.priorityClassName, so backups do not
 	// preempt serving pods.
 	// +optional
 	// +kubebuilder:validation:MinLength=1

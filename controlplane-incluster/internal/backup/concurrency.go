@@ -13,7 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
 )
 
-// stallTimeout is how long a Job without a running container keeps a slot that another cluster is waiting for.
+// stallTimeout is how long a Job without a running step keeps a slot that another cluster is waiting for.
 const stallTimeout = 5 * time.Minute
 
 // admit reports whether the run may create its Job. If not, it records the cause.
@@ -65,14 +65,21 @@ func (d *decider) competingRestore() string {
 
 // stalled reports whether no step of the run has been running for stallTimeout, as with an unschedulable pod.
 func (d *decider) stalled() bool {
+	if d.Job != nil && len(d.Pods) == 0 && startProblem(d.Job, d.JobWarning) == "" {
+		return false // The Job controller is about to replace an evicted pod.
+	}
 	limit := d.Now.Add(-stallTimeout)
-	for _, pod := range d.Pods {
-		for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-			exit := status.State.Terminated
-			if !jobs.IsSidecar(&pod, status.Name) && (status.State.Running != nil || exit != nil && exit.FinishedAt.After(limit)) {
-				return false
-			}
+	return !d.Catalog.Run.Started.After(limit) &&
+		!slices.ContainsFunc(d.Pods, func(pod corev1.Pod) bool { return progressedSince(&pod, limit) })
+}
+
+// progressedSince reports whether the pod was created, or ran a step, after a given time.
+func progressedSince(pod *corev1.Pod, since time.Time) bool {
+	steps := jobs.OnlySteps(pod).Status
+	for _, status := range slices.Concat(steps.InitContainerStatuses, steps.ContainerStatuses) {
+		if exit := status.State.Terminated; status.State.Running != nil || exit != nil && exit.FinishedAt.After(since) {
+			return true
 		}
 	}
-	return !d.Catalog.Run.Started.After(limit)
+	return pod.CreationTimestamp.After(since)
 }

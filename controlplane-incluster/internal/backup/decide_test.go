@@ -78,3 +78,48 @@ func TestReportBackup_NamesCauseOfWait(t *testing.T) {
 		assert.Contains(t, object.Status.Conditions[0].Message, cause)
 	}
 }
+
+func TestDecide_CheckOmitsRestrictedPatches(t *testing.T) {
+	t.Parallel()
+	s := states.Available(t, "backup: {claimName: snapshots}")
+	s.SetSpec(`patches: [{target: {kind: StatefulSet, component: etcd}, patch: {content: "spec: {template: {spec: {hostPID: true}}}"}}]`)
+	for _, allowed := range []bool{false, true} {
+		s.Provider.AllowUnsafePatches = allowed
+		decision, err := backup.Decide(
+			&state.Backups{Now: s.Now, Names: s.Names(), Hosted: s.State, Claim: &corev1.PersistentVolumeClaim{}}, queue.New(1))
+		require.NoError(t, err)
+		assert.Equal(t, allowed, decision.CreateJob.Spec.Template.Spec.HostPID)
+	}
+}
+
+func TestDecide_OnlyStalledJobYieldsItsSlot(t *testing.T) {
+	t.Parallel()
+	s := states.Available(t, "backup: {claimName: snapshots}")
+	later := s.Now.Add(6 * time.Minute)
+	running := func(name string) []corev1.Pod {
+		return []corev1.Pod{{Status: corev1.PodStatus{InitContainerStatuses: []corev1.ContainerStatus{
+			{Name: name, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}},
+		}}}}
+	}
+	for name, tc := range map[string]struct {
+		pods    []corev1.Pod
+		warning string
+		yields  bool
+	}{
+		"RunningStep":   {pods: running("snapshot")},
+		"Evicted":       {},
+		"Replaced":      {pods: []corev1.Pod{{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: metav1.NewTime(later)}}}},
+		"Unschedulable": {pods: []corev1.Pod{{}}, yields: true},
+		"Rejected":      {warning: "exceeded quota", yields: true},
+		"InjectedInit":  {pods: running("agent"), yields: true},
+	} {
+		b, slots := &state.Backups{Now: s.Now, Names: s.Names(), Hosted: s.State, Claim: &corev1.PersistentVolumeClaim{}}, queue.New(1)
+		decision, err := backup.Decide(b, slots)
+		require.NoError(t, err)
+		require.NotEmpty(t, slots.Acquire(queue.Job{ID: "other"}, s.Now))
+		b.Now, b.Stored, b.Job, b.Pods, b.JobWarning = later, decision.Catalog, decision.CreateJob, tc.pods, tc.warning
+		decision, err = backup.Decide(b, slots)
+		require.NoError(t, err)
+		assert.Equal(t, tc.yields, decision.DeleteJob != nil, name)
+	}
+}

@@ -19,7 +19,10 @@ import (
 	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
-const settingsChanged = "the settings of its pod changed; the Job will be recreated"
+const (
+	settingsChanged = "the settings of its pod changed; the Job will be recreated"
+	retrying        = "it failed; the Job will be recreated"
+)
 
 // settingsHash identifies spec.jobs, the backup location and further settings with which a user can fix a stuck Job.
 func settingsHash(s *state.State, more ...any) string {
@@ -31,7 +34,12 @@ func settingsHash(s *state.State, more ...any) string {
 // checkJob returns the Job that lists the cluster's snapshots.
 func checkJob(s *state.State, id string) *batchv1.Job {
 	spec := s.ControlPlane.Spec
-	members := desired.Etcd{Names: s.Names(), Pods: s.PodSettings()}
+	members := desired.Etcd{Names: s.Names(), Pods: spec.PodSettings}
+	// The backup controller does not read s.Settings, and admission may have been bypassed or less strict.
+	draft, err := desired.NewDraft(s.Names(), spec)
+	if err != nil || !s.Provider.AllowUnsafePatches && draft.CheckRestrictions() != nil {
+		members.Pods.Patches = nil
+	}
 	return jobs.New(members, s.Provider, spec.Jobs).Check(id, spec.Backup.SnapshotLocation, s.Names().Snapshots(s.Identity))
 }
 
@@ -96,4 +104,12 @@ func deleteLingeringJobs(s *state.State, p *plan.Plan, condition string, pods []
 			p.Delete(condition, jobOf(&pod), "an injected container keeps its pod running")
 		}
 	}
+}
+
+// retryDue reports whether a Job, which may be nil, failed at least RetryDelay ago. Its TTL is not sufficient, because an
+// admission controller may have raised it.
+func retryDue(s *state.State, job *batchv1.Job) bool {
+	return jobFailed(job) && slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return c.Type == batchv1.JobFailed && s.Now.Sub(c.LastTransitionTime.Time) >= jobs.RetryDelay
+	})
 }

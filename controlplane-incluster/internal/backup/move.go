@@ -42,9 +42,12 @@ func planMove(s *state.State, p *plan.Plan) {
 			return
 		}
 	}
-	if live := s.Backup.MoveJob; live != nil && stored.Inputs.Get(live).SettingsHash != settingsHash(s) {
+	switch live := s.Backup.MoveJob; {
+	case live != nil && stored.Inputs.Get(live).SettingsHash != settingsHash(s):
 		p.Delete(backedUp, live, settingsChanged)
-	} else if !deleteInterruptedJob(p, backedUp, job.Name, s.Backup.Pods) && bucketSecretsProblem(s) == "" {
+	case retryDue(s, live):
+		p.Delete(backedUp, live, retrying)
+	case !deleteInterruptedJob(p, backedUp, job.Name, s.Backup.Pods) && bucketSecretsProblem(s) == "":
 		p.AddWithEvent(
 			backedUp,
 			plan.Because("taking the final snapshot for a move"),

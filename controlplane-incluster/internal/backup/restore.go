@@ -155,6 +155,8 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 	case deleteInterruptedJob(p, etcdHealthy, r.JobName(s), s.Backup.RestorePods):
 	case job != nil && stored.Inputs.Get(job).SettingsHash != r.inputs(s):
 		p.Delete(etcdHealthy, job, settingsChanged)
+	case retryDue(s, job):
+		p.Delete(etcdHealthy, job, retrying)
 	case slices.ContainsFunc(restorePods(s, r.Target), jobs.Active):
 		r.deleteOtherJobs(s, p)
 	case job == nil && !othersRunning && bucketSecretsProblem(s) == "":

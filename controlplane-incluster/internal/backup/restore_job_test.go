@@ -124,3 +124,14 @@ func TestRestoreCondition_NamesCause(t *testing.T) {
 	s.Backup.RestoreJob.Spec.Suspend = new(true)
 	assert.Contains(t, backup.ActiveRestore(s).Condition(s).Message, "is suspended")
 }
+
+func TestPlanRestore_RetriesFailedJobThatOutlivesItsTTL(t *testing.T) {
+	t.Parallel()
+	s := withRestorePod(t, "phase: Failed")
+	s.Backup.RestoreJob.Status.Conditions = []batchv1.JobCondition{
+		{Type: batchv1.JobFailed, Status: corev1.ConditionTrue, LastTransitionTime: metav1.NewTime(s.Now)},
+	}
+	assert.Empty(t, restoreActions(s))
+	s.Now = s.Now.Add(jobs.RetryDelay)
+	onlyAction[plan.Delete](t, s)
+}

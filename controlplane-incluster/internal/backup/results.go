@@ -43,7 +43,7 @@ func (d *decider) collectResult() bool {
 		d.recordFailure(last.snapshot, cmp.Or(run.Problem, "the Job did not finish within "+run.Deadline.Sub(run.Started.Time).String()))
 		d.abortRun("it did not finish in time")
 	case d.stalled() && d.slots.Delays(d.Catalog.Slot(d.ClusterKey(), *run)):
-		cause := "no container ran for " + stallTimeout.String() + " while the Jobs of other clusters were waiting"
+		cause := "the Job made no progress for " + stallTimeout.String() + " while the Jobs of other clusters were waiting"
 		d.recordFailure(last.snapshot, cause+suffix(run.Problem))
 		d.abortRun(cause)
 	}

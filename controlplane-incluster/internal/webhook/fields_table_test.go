@@ -269,7 +269,7 @@ var fieldCases = map[string]fieldCase{
 	"podMetadata":       {spec: "podMetadata: {labels: {a: @}}", invalid: "a b", objects: allPods},
 	"nodeSelector":      {spec: "nodeSelector: {a: @}", invalid: "a b", objects: allPods},
 	"tolerations":       {spec: "tolerations: [{key: @, operator: Exists}]", invalid: "a b", objects: allPods},
-	"priorityClassName": {spec: "priorityClassName: @", invalid: "A", objects: "k0s etcd canary"},
+	"priorityClassName": {spec: "priorityClassName: @", invalid: "A", objects: "k0s etcd canary restore"},
 	"imagePullSecrets":  {spec: "imagePullSecrets: [{name: @}]", invalid: "A", objects: allPods},
 	"serviceAccount":    {spec: "serviceAccount: @", invalid: "A", objects: "k0s etcd canary"},
 	"affinity": {

@@ -93,7 +93,9 @@ patches:
 		assert.Equal(t, []corev1.LocalObjectReference{{Name: "mirror"}}, pod.Spec.ImagePullSecrets)
 		assert.Equal(t, "192.0.2.1", pod.Spec.HostAliases[0].IP)
 		assert.EqualValues(t, 1234, *pod.Spec.Containers[0].SecurityContext.RunAsUser)
-		assert.Empty(t, pod.Spec.PriorityClassName)
+	}
+	for i, want := range []string{"", "", "critical"} {
+		assert.Equal(t, want, pods[i].Spec.PriorityClassName)
 	}
 	assert.Equal(t, "mirror/etcd", containers(pods[2])["restore"].Image)
 }

@@ -3,6 +3,7 @@
 package jobs
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -69,6 +70,8 @@ func (b Builder) Restore(r Restore) *batchv1.Job {
 	pod.Containers = []corev1.Container{b.step(ContainerInstall, mounts, "--staging="+stagingPath, "--to="+etcd.DataDir,
 		"--storage="+r.Storage, "--snapshot="+r.From.Snapshot, fmt.Sprintf("--quota=%d", r.Quota))}
 	job := b.job(desired.RoleRestore, b.Names.Restore(r.Claim, r.From), RestoreTimeout, pod)
+	// The pod runs in place of etcd. With the priority of backups, it would wait for them on full nodes.
+	job.Spec.Template.Spec.PriorityClassName = cmp.Or(b.Settings.PriorityClassName, b.Etcd.Spec.PriorityClassName)
 	job.Spec.BackoffLimit = new(int32(2))
 	job.Spec.TTLSecondsAfterFinished = new(int32(RetryDelay.Seconds())) // A failed Job is recreated after it expires.
 	return job

@@ -1423,7 +1423,7 @@ spec:
                             type: object
                           priorityClassName:
                             description: |-
-                              priorityClassName is the PriorityClass of the pods. They do not inherit spec.priorityClassName, so that they do not
+                              priorityClassName is the PriorityClass of the pods. Only restores inherit spec.priorityClassName, so backups do not
                               preempt serving pods.
                             maxLength: 253
                             minLength: 1

@@ -1470,6 +1470,7 @@ spec:
           name: data
       nodeSelector:
         pool: control-planes
+      priorityClassName: high
       restartPolicy: Never
       securityContext:
         fsGroup: 65532
