@@ -174,9 +174,13 @@ func isServing(m *state.Member) bool { return m.Enabled() && m.Ready() }
 
 // nextBackup returns the backup that can start now, or the zero value.
 func (d *decider) nextBackup() catalog.Run {
-	if blocker(d.Hosted) != "" {
-		return catalog.Run{}
+	if run := d.dueBackup(); run.Backup != "" && blocker(d.Hosted) == "" {
+		return run
 	}
+	return catalog.Run{}
+}
+
+func (d *decider) dueBackup() catalog.Run {
 	for i := range d.Objects {
 		if object := &d.Objects[i]; d.Catalog.Pending(object) && !isGenerated(object) {
 			return catalog.Run{Backup: object.Name}

@@ -183,6 +183,9 @@ func TestFleet_BacksUpEveryClusterWithinLimit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			if testing.Short() && name != "HangingTenant" {
+				t.Skip("short mode runs one simulation")
+			}
 			f := newFleet(t)
 			for i, c := range f.clusters {
 				tc.prepare(i, c)

@@ -415,6 +415,7 @@ func TestRestore_RecordsSurviveDeletedSecrets(t *testing.T) {
 	assert.Equal(t, controlplanev1.SkippedReason, f.restoreReason("old"))
 	f.requestRestore("new", "tiger/1.db")
 	assert.Equal(t, controlplanev1.RestoringReason, f.restoreReason("new"))
+	f.step(time.Second) // Job names depend on the time.
 	f.loseCatalog()
 	f.discard(f.secret("identity"))
 	for range 2 {
