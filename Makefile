@@ -74,6 +74,7 @@ test-%:
 .PHONY: test-templates
 test-templates: ## Validate the cluster templates against the infrastructure providers' CRDs (downloads them).
 	@$(STEP) "test templates" sh -c 'cd e2e && KUBEBUILDER_ASSETS=$$(../.github/tools/envtest) go test -v -count=1 -timeout 30m -tags templates ./templates'
+	@$(STEP) "k0s schema" go test -C shared -count=1 ./k0sconfig -run K0sCRD
 
 .PHONY: lint
 lint: lint-tools $(addprefix lint-,$(MODULES)) ## Lint code and API types.

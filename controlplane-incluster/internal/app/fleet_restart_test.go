@@ -18,7 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/program"
 )
 
-// BenchmarkFleetRestart creates 1,000 control planes at once and then restarts the manager, in the environment of
+// BenchmarkFleetRestart creates 1,000 control planes concurrently and then restarts the manager, in the environment of
 // BenchmarkFleet. Another control plane fails repeatedly. See [program.Program.MeasureRestart] for the metrics.
 func BenchmarkFleetRestart(b *testing.B) {
 	provider, err := app.Provider()
