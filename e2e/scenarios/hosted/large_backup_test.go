@@ -56,7 +56,8 @@ func TestLargeBackups(t *testing.T) {
 
 func backUpAndRestore(t *testing.T, location string, fill func(*testing.T, framework.Cluster) int) {
 	t.Helper()
-	source := lab.Create(t, "large", withoutWorkers(), framework.Patch(controlPlane, `{spec: {backup: {`+location+`}}}`))
+	name := strings.ToLower(filepath.Base(t.Name()))
+	source := lab.Create(t, name, withoutWorkers(), framework.Patch(controlPlane, `{spec: {backup: {`+location+`}}}`))
 	source.WaitForCondition(t, available(source), 10*time.Minute)
 	storeUnconvertibleObject(t, source)
 	count := fill(t, source)
@@ -68,7 +69,7 @@ func backUpAndRestore(t *testing.T, location string, fill func(*testing.T, frame
 		lab.Kubectl(t, "get", "k0smotronbackup", request.Name, "-o", "jsonpath={.status.snapshot.size}"))
 	source.Delete(t)
 
-	restored := lab.Create(t, "large-copy", withoutWorkers(),
+	restored := lab.Create(t, name+"-copy", withoutWorkers(),
 		framework.Patch(controlPlane, `{spec: {restoreFrom: {`+location+`, snapshot: `+snapshot+`}}}`))
 	measureJob(t, restored, "install-data", func() error {
 		return lab.Client.Get(t.Context(),
