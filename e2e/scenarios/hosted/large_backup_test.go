@@ -77,7 +77,9 @@ func backUpAndRestore(t *testing.T, location string, fill func(*testing.T, frame
 	})
 	t.Logf("available after another %.0f s", restored.WaitForCondition(t, available(restored), 15*time.Minute).Seconds())
 	first := &corev1.SecretList{}
-	require.NoError(t, restored.Workload(t).List(t.Context(), first, client.InNamespace("default"), client.Limit(1)))
+	framework.Eventually(t, 5*time.Minute, func() error {
+		return restored.Workload(t).List(t.Context(), first, client.InNamespace("default"), client.Limit(1))
+	})
 	assert.EqualValues(t, count-1, ptr.Deref(first.RemainingItemCount, 0))
 	restored.Delete(t)
 }
@@ -151,13 +153,19 @@ func emptyDirMiB(pod corev1.Pod) int64 {
 // storeUnconvertibleObject stores a custom resource whose preferred version needs a webhook that does not exist.
 func storeUnconvertibleObject(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
-	workload(t, cluster.Name, "create", "--validate=false", "--filename=testdata/converted-crd.yaml")
+	workload(t, cluster.Name, "apply", "--validate=false", "--server-side", "--filename=testdata/converted-crd.yaml")
 	widget := &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "example.org/v1", "kind": "Widget", "metadata": map[string]any{"name": "a"},
 	}}
-	framework.Eventually(t, time.Minute, func() error { return cluster.Workload(t).Create(t.Context(), widget) })
-	workload(t, cluster.Name, "patch", "crd", "widgets.example.org", "--type=merge", "--patch", `{spec: {conversion: {
-		strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"}}}}}`)
+	createWithRetry(t, cluster.Workload(t), widget)
+	workload(t, cluster.Name, "patch", "crd", "widgets.example.org", "--type=merge", "--patch",
+		`{"spec": {"conversion": {"strategy": "Webhook",
+		"webhook": {"conversionReviewVersions": ["v1"], "clientConfig": {"url": "https://127.0.0.1:1"}}}}}`)
+}
+
+func createWithRetry(t *testing.T, to client.Client, object client.Object) {
+	t.Helper()
+	framework.Eventually(t, 5*time.Minute, func() error { return client.IgnoreAlreadyExists(to.Create(t.Context(), object)) })
 }
 
 func secretOf(number, size int) *corev1.Secret {
@@ -174,7 +182,7 @@ func fillWithLargeSecrets(t *testing.T, cluster framework.Cluster) int {
 	const count = 1024
 	to := cluster.Workload(t)
 	for number := range count {
-		require.NoError(t, to.Create(t.Context(), secretOf(number, corev1.MaxSecretSize)))
+		createWithRetry(t, to, secretOf(number, corev1.MaxSecretSize))
 	}
 	return count
 }
