@@ -45,19 +45,13 @@ func checkJob(s *state.State, id string) *batchv1.Job {
 
 // backupJob returns the Job that backs up a control plane with the given pod templates.
 func backupJob(s *state.State, id string, k0s, member corev1.PodTemplateSpec) *batchv1.Job {
-	nodes := map[string]bool{}
-	for _, pod := range s.K0s.Pods {
-		// A pod on another node may be waiting for a claim that is attached to the first node.
-		if pod.Status.Phase == corev1.PodRunning {
-			nodes[pod.Spec.NodeName] = true
-		}
-	}
+	running := slices.ContainsFunc(s.K0s.Pods, func(pod corev1.Pod) bool { return pod.Status.Phase == corev1.PodRunning })
 	spec, last := s.ControlPlane.Spec, s.ControlPlane.Status.Backup.LastSnapshot.Size
 	builder := jobs.Builder{Names: s.Names(), Image: s.Provider.Image, Settings: spec.Jobs, K0s: k0s, Etcd: member}
 	return builder.Backup(jobs.Backup{
 		ID: id, Settings: spec.Backup, Dir: s.Names().Snapshots(s.Identity), Prefix: s.Identity.KeyPrefix(s.Cluster.Name),
 		DatabaseSize: s.Backup.DatabaseSize, LastSnapshotSize: last.Value(), Quota: quotaOf(s.SmallestClaim()),
-		K0sOnOneNode: len(nodes) == 1,
+		K0sOnOneNode: running && (&desired.Revision{Template: k0s}).SingleNode(),
 	})
 }
 

@@ -37,7 +37,7 @@ type Backup struct {
 	Dir, Prefix string
 	// DatabaseSize, LastSnapshotSize and the Quota of etcd are in bytes, or 0 if they are unknown.
 	DatabaseSize, LastSnapshotSize, Quota int64
-	// K0sOnOneNode reports whether k0s pods exist and are all on the same node.
+	// K0sOnOneNode reports whether a k0s pod is running with a ReadWriteOnce claim.
 	K0sOnOneNode bool
 }
 
