@@ -10,8 +10,10 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
@@ -64,11 +66,22 @@ func hideCachedObjects(ctx context.Context, client clientv3.KV, prefix string) e
 		"mutatingwebhookconfigurations", "validatingwebhookconfigurations",
 		"mutatingadmissionpolicybindings", "validatingadmissionpolicybindings",
 	} {
-		if _, err := client.Delete(ctx, path.Join("/", prefix, dir)+"/", clientv3.WithPrefix()); err != nil {
+		if err := deletePrefix(ctx, client, path.Join("/", prefix, dir)+"/"); err != nil {
 			return fmt.Errorf("hiding %s from the informers of the API server: %w", dir, err)
 		}
 	}
 	return nil
+}
+
+// deletePrefix retries until ctx expires, because etcd reports a timeout after seconds while it continues to delete.
+func deletePrefix(ctx context.Context, client clientv3.KV, prefix string) error {
+	for {
+		_, err := client.Delete(ctx, prefix, clientv3.WithPrefix())
+		if _, fromEtcd := errors.AsType[rpctypes.EtcdError](err); !fromEtcd || ctx.Err() != nil {
+			return err
+		}
+		<-time.After(readyPollInterval)
+	}
 }
 
 // configureAPIServer overrides flags of the temporary API server in a k0s configuration file.

@@ -3,6 +3,7 @@
 package pod
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/metadata"
@@ -25,6 +27,20 @@ import (
 func TestOrigin_Format(t *testing.T) {
 	t.Parallel()
 	testenv.GoldenRecord(t, originFormat(), origin{Snapshot: "zoo/tiger/1.db"})
+}
+
+// slowKV times out on the first deletion.
+type slowKV struct {
+	clientv3.KV
+
+	calls int
+}
+
+func (s *slowKV) Delete(ctx context.Context, key string, options ...clientv3.OpOption) (*clientv3.DeleteResponse, error) {
+	if s.calls++; s.calls == 1 {
+		return nil, rpctypes.ErrTimeout
+	}
+	return s.KV.Delete(ctx, key, options...)
 }
 
 func TestInventory_ListsObjectsThatRemainReadableWhenHidden(t *testing.T) {
@@ -51,7 +67,7 @@ func TestInventory_ListsObjectsThatRemainReadableWhenHidden(t *testing.T) {
 		assert.Equal(t, want, stored.keysOf(schema.ParseGroupResource(kind)))
 	}
 	require.ErrorContains(t, checkIsCopy(ctx, client), "not the restored copy")
-	require.NoError(t, hideCachedObjects(ctx, client, "/tiger"))
+	require.NoError(t, hideCachedObjects(ctx, &slowKV{KV: client}, "/tiger"))
 	for revision, want := range map[int64]int{0: 0, stored.revision: 2} {
 		found, err := client.Get(ctx, "/tiger/secrets/", clientv3.WithPrefix(), clientv3.WithRev(revision))
 		require.NoError(t, err)
