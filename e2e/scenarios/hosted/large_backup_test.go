@@ -41,7 +41,7 @@ import (
 )
 
 // TestLargeBackups backs up and restores large databases with default settings, and checks that the Jobs stay within
-// their requests. The control plane with 1 GiB of Secrets itself needs about 6 GiB of memory.
+// their requests. The control plane with 1 GiB of Secrets itself needs several GiB of memory.
 func TestLargeBackups(t *testing.T) {
 	if !framework.LongRun() {
 		t.Skip("set LONG=1 to back up large databases")
