@@ -64,14 +64,14 @@ func (r *Restore) deleteOtherJobs(s *state.State, p *plan.Plan) {
 // Condition reports the progress of the restore.
 func (r *Restore) Condition(s *state.State) conditions.Result {
 	job, problem := s.Backup.RestoreJob, r.problem(s)
-	failedBesideSidecar := slices.ContainsFunc(r.pods(s), func(pod corev1.Pod) bool {
+	failedWithSidecar := slices.ContainsFunc(r.pods(s), func(pod corev1.Pod) bool {
 		return jobs.Lingers(pod) && !jobs.Succeeded(pod)
 	})
 	message := "Cannot restore snapshot " + r.From.Snapshot + ": "
 	switch {
 	case bucketSecretsProblem(s) != "":
 		message += bucketSecretsProblem(s)
-	case jobFailed(job) || failedBesideSidecar:
+	case jobFailed(job) || failedWithSidecar:
 		message += cmp.Or(problem, "the restore Job failed or did not finish within "+jobs.RestoreTimeout.String()) +
 			"; specify another snapshot, or wait for the automatic retry"
 	case problem != "":

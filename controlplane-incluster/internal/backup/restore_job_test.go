@@ -57,22 +57,22 @@ func withRestorePod(t *testing.T, status string) *state.State {
 	return s
 }
 
-const besideSidecar = `containerStatuses: [{name: a-proxy, state: {running: {}}}, {name: install-data, state: {%s}}]`
+const withSidecar = `containerStatuses: [{name: a-proxy, state: {running: {}}}, {name: install-data, state: {%s}}]`
 
-func TestPlanRestore_CompletesBesideSidecar(t *testing.T) {
+func TestPlanRestore_CompletesWithSidecar(t *testing.T) {
 	t.Parallel()
-	assert.Empty(t, restoreActions(withRestorePod(t, fmt.Sprintf(besideSidecar, "running: {}"))))
+	assert.Empty(t, restoreActions(withRestorePod(t, fmt.Sprintf(withSidecar, "running: {}"))))
 	assert.Empty(t, restoreActions(withRestorePod(t, `containerStatuses: [{name: a, state: {terminated: {exitCode: 0}}}]`)))
-	s := withRestorePod(t, fmt.Sprintf(besideSidecar, "terminated: {exitCode: 0}"))
+	s := withRestorePod(t, fmt.Sprintf(withSidecar, "terminated: {exitCode: 0}"))
 	volume := &s.Etcd.Members[0].Volume
 	assert.Equal(t, volume.Annotations(state.VolumeSurvivor), onlyAction[plan.PatchMetadata](t, s).SetAnnotations)
 	volume.State, s.Backup.Restores = state.VolumeActive, nil
 	assert.Equal(t, s.Backup.RestoreJob.Name, onlyAction[plan.Delete](t, s).Object.GetName())
 }
 
-func TestPlanRestore_RetriesFailureBesideSidecar(t *testing.T) {
+func TestPlanRestore_RetriesFailureWithSidecar(t *testing.T) {
 	t.Parallel()
-	s := withRestorePod(t, fmt.Sprintf(besideSidecar, "terminated: {exitCode: 1, message: wrong cluster}"))
+	s := withRestorePod(t, fmt.Sprintf(withSidecar, "terminated: {exitCode: 1, message: wrong cluster}"))
 	assert.Empty(t, restoreActions(s))
 	assert.Regexp(t, "^Cannot restore .*wrong cluster", backup.ActiveRestore(s).Condition(s).Message)
 	s.Now = s.Now.Add(jobs.RetryDelay)

@@ -100,12 +100,12 @@ patches:
 	assert.Equal(t, "mirror/etcd", containers(pods[2])["restore"].Image)
 }
 
-func TestBackup_RunsBesideK0sOnlyForSharedClaim(t *testing.T) {
+func TestBackup_RunsOnK0sNodeOnlyForSharedClaim(t *testing.T) {
 	t.Parallel()
 	const readOnly = "mounts: [{path: /a, readOnly: true, persistentVolumeClaim: {claimName: a}}]"
 	for _, tc := range []struct {
 		spec            string
-		oneNode, beside bool
+		oneNode, pinned bool
 	}{
 		{readOnly, true, true},
 		{readOnly, false, false},
@@ -114,8 +114,8 @@ func TestBackup_RunsBesideK0sOnlyForSharedClaim(t *testing.T) {
 	} {
 		pods := render(t, tc.spec+"\nnodeSelector: {pool: a}\njobs: {nodeSelector: {pool: b}}", jobs.Backup{K0sOnOneNode: tc.oneNode})
 		required := pods[0].Spec.Affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution
-		assert.Equal(t, tc.beside, len(required) == 1, tc)
-		assert.Equal(t, tc.beside, pods[0].Spec.NodeSelector["pool"] == "a", tc)
+		assert.Equal(t, tc.pinned, len(required) == 1, tc)
+		assert.Equal(t, tc.pinned, pods[0].Spec.NodeSelector["pool"] == "a", tc)
 		assert.Equal(t, "a", pods[2].Spec.NodeSelector["pool"], "the volume must be created where etcd runs")
 	}
 }
