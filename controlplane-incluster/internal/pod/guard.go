@@ -87,9 +87,14 @@ func (g *Guard) checkData(ctx context.Context) error {
 		return err
 	}
 	database := filepath.Join(g.Data, "member", "snap", "db")
-	if _, err := os.Stat(database); err == nil && g.ForceNewCluster {
+	if _, err = os.Stat(database); err == nil && g.ForceNewCluster {
 		return g.prepareForceNewCluster(database)
-	} else if err == nil || !errors.Is(err, fs.ErrNotExist) {
+	}
+	// Without a write-ahead log, etcd bootstraps again even if it has a database.
+	if err == nil {
+		_, err = os.Stat(filepath.Join(g.Data, "member", "wal"))
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if g.State != "existing" {

@@ -28,6 +28,7 @@ func TestGuard_RejectsEmptyVolumeAfterInitialization(t *testing.T) {
 		"RestartBeforeInitialization": {files: []string{"member/snap/db"}},
 		"Restart":                     {storage: "uid\n", files: []string{"member/snap/db", "member/wal/0.wal"}},
 		"VolumeLost":                  {storage: "uid", want: "Reattach the volume or restore a snapshot"},
+		"LogLost":                     {storage: "uid", files: []string{"member/snap/db"}, want: "restore a snapshot"},
 		"NearlyEmpty":                 {storage: "uid", files: []string{"lost+found/a"}, want: "empty"},
 	}
 	for name, tc := range cases {
