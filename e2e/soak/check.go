@@ -27,10 +27,10 @@ var (
 )
 
 // Check verifies that the operations are linearizable, and that each watch received exactly the committed updates in
-// its range of revisions, in order.
+// its range of revisions, in order. The watches must cover 90% of the acknowledged updates.
 func (h History) Check() error {
 	var errs []error
-	if s := h.Summary(); s.Reads == 0 || s.Updates == 0 || s.Events == 0 {
+	if s := h.Summary(); s.Reads == 0 || s.Updates == 0 || s.Events == 0 || s.Unwatched > s.Updates/10 {
 		errs = append(errs, fmt.Errorf("%w: %s", ErrInconclusive, s))
 	}
 	operations := h.resolve()
@@ -111,7 +111,7 @@ func register(initial Version) porcupine.Model {
 func (w Watch) check(operations []Operation) error {
 	var committed []Version
 	for _, o := range operations {
-		if o.acknowledged() && w.From < o.Revision && o.Revision <= w.Through {
+		if o.acknowledged() && w.covers(o.Revision) {
 			committed = append(committed, o.Version)
 		}
 	}

@@ -44,10 +44,12 @@ func sequence(operations ...Operation) History {
 }
 
 func TestCheck_AcceptsLinearizableHistories(t *testing.T) {
+	inOrder := sequence(get(v2), update(v2, v3), get(v3))
+	inOrder.Watches = append(inOrder.Watches, Watch{From: 20, Through: 30, Events: []Version{v3}})
 	concurrent := sequence(get(v1), get(v2))
 	concurrent.Operations[1].Call = 0
 	for name, history := range map[string]History{
-		"updates in order":             sequence(get(v2), update(v2, v3), get(v3)),
+		"updates in order":             inOrder,
 		"old value during an update":   concurrent,
 		"conflict":                     sequence(rejected(v1, v3), get(v2)),
 		"failed read":                  sequence(Operation{Verb: Get, Version: Version{Key: "a"}, Error: "EOF"}, get(v2)),
@@ -84,7 +86,7 @@ func TestCheck_Watches(t *testing.T) {
 		want  error
 	}{
 		"complete":              {Watch{10, 35, []Version{v2, v3}}, nil},
-		"started later":         {Watch{20, 30, []Version{v3}}, nil},
+		"skipped too much":      {Watch{20, 30, []Version{v3}}, ErrInconclusive},
 		"gap":                   {Watch{10, 30, []Version{v3}}, ErrWatch},
 		"gap before a bookmark": {Watch{10, 35, []Version{v2}}, ErrWatch},
 		"duplicate":             {Watch{10, 30, []Version{v2, v3, v3}}, ErrWatch},

@@ -60,6 +60,8 @@ type Watch struct {
 	Events  []Version `json:"events"`
 }
 
+func (w Watch) covers(revision int64) bool { return w.From < revision && revision <= w.Through }
+
 // History contains everything that the clients observed. It ends with a successful read of each key.
 type History struct {
 	Start time.Time `json:"start"`
@@ -94,7 +96,9 @@ func (h History) Outages(minimum time.Duration) []Outage {
 // Summary contains the totals of a history.
 type Summary struct {
 	Reads, Updates, Conflicts, Failures, Events, Watches int
-	LongestOutage                                        time.Duration
+	// Unwatched counts the updates outside all watches, which skip ahead when their revision expires.
+	Unwatched     int
+	LongestOutage time.Duration
 }
 
 // Summary counts the operations and events.
@@ -108,6 +112,9 @@ func (h History) Summary() Summary {
 			s.Conflicts++
 		case operation.Verb == Update:
 			s.Updates++
+			if !slices.ContainsFunc(h.Watches, func(w Watch) bool { return w.covers(operation.Revision) }) {
+				s.Unwatched++
+			}
 		default:
 			s.Reads++
 		}
@@ -122,6 +129,7 @@ func (h History) Summary() Summary {
 }
 
 func (s Summary) String() string {
-	return fmt.Sprintf("%d reads, %d updates, %d conflicts, %d failed; %d events in %d watches; longest outage %.1f s",
-		s.Reads, s.Updates, s.Conflicts, s.Failures, s.Events, s.Watches, s.LongestOutage.Seconds())
+	return fmt.Sprintf(
+		"%d reads, %d updates (%d unwatched), %d conflicts, %d failed; %d events in %d watches; longest outage %.1f s",
+		s.Reads, s.Updates, s.Unwatched, s.Conflicts, s.Failures, s.Events, s.Watches, s.LongestOutage.Seconds())
 }

@@ -100,6 +100,8 @@ func (h hosted) waitForRecovery(t *testing.T) {
 	h.waitForReplicas(t, 3)
 	time.Sleep(time.Minute) // The status may predate the last fault.
 	h.waitForReplicas(t, 3)
+	h.secondary.Kubectl(t, "wait", "poddisruptionbudgets", h.Name+"-etcd", h.Name+"-controlplane", "--timeout=5m",
+		"--for=jsonpath={.status.disruptionsAllowed}=1")
 	h.secondary.AddDisks(t, h.secondary.Nodes...) // For the next round. The nodes have no provisioner.
 	t.Logf("etcd runs on %v", nodesOf(h.pods(t, "etcd")))
 }
