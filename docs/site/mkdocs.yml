@@ -143,6 +143,7 @@ nav:
   - security.md
   - performance.md
   - conformance.md
+  - robustness.md
 - Contributing:
   - architecture.md
   - Design records:
