@@ -87,6 +87,24 @@ func TestEtcd_RollsOneMemberAtATime(t *testing.T) {
 	assert.Equal(t, []string{"TransferLeadership member 0"}, steps)
 }
 
+// A rollout or an eviction must not count the time for which a member was ready as downtime.
+func TestEtcd_TerminatingMemberIsDownSinceDeletion(t *testing.T) {
+	t.Parallel()
+	s := states.Available(t, members(3))
+	s.Settle()
+	s.Wait(time.Hour)
+	pod := s.Member(2).Pod
+	pod.DeletionTimestamp, pod.DeletionGracePeriodSeconds = new(metav1.NewTime(s.Now.Add(3*time.Second))), new(int64(3))
+
+	cluster := s.EtcdCluster(s.Etcd.Members)
+	cluster.Replicas, cluster.Members[2].KnownGood = 3, true
+	assert.WithinDuration(t, s.Now, cluster.Members[2].DownSince, 0)
+	assert.Equal(t, etcd.Wait, cluster.Next().Kind)
+
+	cluster.Now = cluster.Now.Add(5 * time.Minute)
+	assert.Equal(t, etcd.Remove, cluster.Next().Kind, "a member whose pod never terminates must be replaced")
+}
+
 func TestEtcd_ErasedVolume(t *testing.T) {
 	t.Parallel()
 	erased := func(count int) *states.Snapshot {

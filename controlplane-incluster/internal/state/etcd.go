@@ -138,7 +138,13 @@ func (m *Member) ReadinessChanged() time.Time {
 	if m.Pod == nil {
 		return time.Time{}
 	}
-	if ready := PodCondition(m.Pod, corev1.PodReady); ready.Type != "" {
+	ready := PodCondition(m.Pod, corev1.PodReady)
+	// A terminating pod counts as not ready, but its condition still has the time at which it became ready.
+	if ready.Status == corev1.ConditionTrue && !m.Pod.DeletionTimestamp.IsZero() {
+		grace := time.Duration(ptr.Deref(m.Pod.DeletionGracePeriodSeconds, 0)) * time.Second
+		return m.Pod.DeletionTimestamp.Add(-grace)
+	}
+	if ready.Type != "" {
 		return ready.LastTransitionTime.Time
 	}
 	return m.Pod.CreationTimestamp.Time
