@@ -87,7 +87,9 @@ func TestIsControlPlaneMachine(t *testing.T) {
 func TestControllerMachineNames(t *testing.T) {
 	t.Parallel()
 	machine := testenv.Machine(ns, "tiger-a")
-	machine.Annotations = map[string]string{"k0smotron.io/controller": `{"v":9,"membership":"left","peerAddress":"::1","new":1}`}
+	machine.Annotations = map[string]string{
+		"k0smotron.io/controller": `{"v":9,"membership":"left","peerAddress":"::1","new":1}`,
+	}
 	assert.Equal(t, contract.Member{Membership: contract.MemberLeft, PeerAddress: "::1"}, contract.MemberOf(machine))
 	assert.Equal(t, "pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave", contract.LeaveHookAnnotation)
 }

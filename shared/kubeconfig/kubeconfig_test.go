@@ -274,7 +274,10 @@ func TestRenew_IssuesOnceUntilRenewAt(t *testing.T) {
 	t.Parallel()
 	ca := clusterCA(t)
 	renew := func(now time.Time, current []byte) kubeconfig.Result {
-		result, err := kubeconfig.Renew(issuerAt(now), kubeconfig.RenewalInput{Now: now, CA: ca, Admin: demo(), Current: current})
+		result, err := kubeconfig.Renew(
+			issuerAt(now),
+			kubeconfig.RenewalInput{Now: now, CA: ca, Admin: demo(), Current: current},
+		)
 		require.NoError(t, err)
 		return result
 	}

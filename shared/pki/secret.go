@@ -32,7 +32,10 @@ func Load(
 ) (map[Purpose]Pair, error) {
 	pairs := make(map[Purpose]Pair, len(purposes))
 	for _, purpose := range purposes {
-		key, secret := client.ObjectKey{Namespace: cluster.Namespace, Name: purpose.SecretName(cluster.Name)}, &corev1.Secret{}
+		key, secret := client.ObjectKey{
+			Namespace: cluster.Namespace,
+			Name:      purpose.SecretName(cluster.Name),
+		}, &corev1.Secret{}
 		if err := reader.Get(ctx, key, secret); client.IgnoreNotFound(err) != nil {
 			return nil, fmt.Errorf("getting secret %s: %w", key.Name, err)
 		}

@@ -205,9 +205,12 @@ func checkUsages(s parsedPair) *InvalidError {
 		return nil
 	}
 	return &InvalidError{
-		Key:     CertKey,
-		Problem: fmt.Sprintf("the extended key usages of %q exclude TLS servers or clients", s.certificate.Subject.CommonName),
-		Fix:     "supply a CA without extended key usages, or with both serverAuth and clientAuth",
+		Key: CertKey,
+		Problem: fmt.Sprintf(
+			"the extended key usages of %q exclude TLS servers or clients",
+			s.certificate.Subject.CommonName,
+		),
+		Fix: "supply a CA without extended key usages, or with both serverAuth and clientAuth",
 	}
 }
 

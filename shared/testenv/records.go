@@ -37,8 +37,13 @@ func GoldenRecord[T any](t testing.TB, format record.Format[T], sample T) {
 			t.Errorf("%s: %v", file, err)
 		}
 		if version == format.Version && (string(stored) != encoded || format.Encode(decoded)+"\n" != encoded) {
-			t.Errorf("the format of %s changed; raise its version, or edit %s if older managers can ignore the change\nstored:  %sencoded: %s",
-				format.Key, file, stored, encoded)
+			t.Errorf(
+				"the format of %s changed; raise its version, or edit %s if older managers can ignore the change\nstored:  %sencoded: %s",
+				format.Key,
+				file,
+				stored,
+				encoded,
+			)
 		}
 	}
 }

@@ -32,7 +32,14 @@ func TestFormats(t *testing.T) {
 		Result: catalog.SnapshotNotVerifiedReason, Failure: "failure",
 	}
 	run := catalog.Run{
-		ID: "1", Backup: "second", Scheduled: true, Started: now, Deadline: now, Claim: "snapshots", Inputs: "a", Problem: "b",
+		ID:        "1",
+		Backup:    "second",
+		Scheduled: true,
+		Started:   now,
+		Deadline:  now,
+		Claim:     "snapshots",
+		Inputs:    "a",
+		Problem:   "b",
 	}
 	daily := schedule.New("@daily", types.NamespacedName{Namespace: "zoo", Name: "tiger"}, testenv.Now)
 	daily.RecordFailure(testenv.Now)
@@ -90,7 +97,11 @@ func TestData_FitsInSecret(t *testing.T) {
 	t.Parallel()
 	c := catalog.Catalog{Destination: destination}
 	for i := range 1500 {
-		entry := catalog.Entry{Name: fmt.Sprintf("%0253d", i), Destination: destination, Result: catalog.SnapshotVerifiedReason}
+		entry := catalog.Entry{
+			Name:        fmt.Sprintf("%0253d", i),
+			Destination: destination,
+			Result:      catalog.SnapshotVerifiedReason,
+		}
 		if i >= snapshots.MaxListed {
 			entry.Result, entry.Failure = catalog.NoSnapshotReason, strings.Repeat("f", 1024)
 		}
@@ -116,7 +127,12 @@ func TestRead_DiscardsMalformedCatalog(t *testing.T) {
 func TestRestores_MergeKeepsFinishedResults(t *testing.T) {
 	t.Parallel()
 	active := catalog.Restore{Name: "first", Result: catalog.RestoringReason}
-	older, newer := catalog.Restores{active}, catalog.Restores{active.Skipped("x"), {Name: "second", Result: catalog.SkippedReason}}
+	older, newer := catalog.Restores{
+		active,
+	}, catalog.Restores{
+		active.Skipped("x"),
+		{Name: "second", Result: catalog.SkippedReason},
+	}
 	assert.ElementsMatch(t, newer, older.Merge(newer))
 	assert.Equal(t, newer, newer.Merge(older))
 }

@@ -79,7 +79,10 @@ func (r Restores) Active() Restore {
 // Find returns the record for an object, from the list or else from the object itself, and whether one exists.
 func (r Restores) Find(object metav1.Object, snapshot string) (Restore, bool) {
 	all := slices.Concat(r, ResultsFormat().Get(object).Restores)
-	i := slices.IndexFunc(all, func(other Restore) bool { return other.Name == object.GetName() && other.Snapshot == snapshot })
+	i := slices.IndexFunc(
+		all,
+		func(other Restore) bool { return other.Name == object.GetName() && other.Snapshot == snapshot },
+	)
 	switch {
 	case i < 0:
 		return Restore{}, false

@@ -62,7 +62,9 @@ func TestRetention_BurstKeepsHistory(t *testing.T) {
 func TestFormats(t *testing.T) {
 	t.Parallel()
 	testenv.GoldenRecord(t, snapshots.RecordFormat(), snapshots.Record{
-		Storage: "uid", Prefix: "/tiger", Pairs: map[pki.Purpose]pki.Pair{pki.KubernetesCA: {Cert: []byte("a"), Key: []byte("b")}},
+		Storage: "uid",
+		Prefix:  "/tiger",
+		Pairs:   map[pki.Purpose]pki.Pair{pki.KubernetesCA: {Cert: []byte("a"), Key: []byte("b")}},
 	})
 	testenv.GoldenRecord(t, snapshots.InfoFormat(), snapshots.Info{Name: "tiger/1.db", Size: 1, Revision: 2, Keys: 3})
 	testenv.GoldenRecord(t, snapshots.ListingFormat(),

@@ -29,8 +29,15 @@ func TestPrune_DeletesOnlyExpiredAndFailedSnapshots(t *testing.T) {
 	write(filepath.Join(dir, "mine.db"), name(9)+snapshots.VerifiedSuffix, name(9)) // From a node with clock skew.
 	for hour := range 4 {
 		write(name(hour))
-		require.NoError(t,
-			snapshots.MarkVerified(t.Context(), snapshots.Volume(dir), filepath.Base(name(hour)), snapshots.Retention{Latest: 2}))
+		require.NoError(
+			t,
+			snapshots.MarkVerified(
+				t.Context(),
+				snapshots.Volume(dir),
+				filepath.Base(name(hour)),
+				snapshots.Retention{Latest: 2},
+			),
+		)
 	}
 	old := filepath.Join(dir, "old"+snapshots.PartSuffix)
 	write(name(4), name(5), old, filepath.Join(dir, "new"+snapshots.PartSuffix))
