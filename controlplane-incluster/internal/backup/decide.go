@@ -59,6 +59,12 @@ type decider struct {
 func Decide(b *state.Backups, slots *queue.Queue) (_ Decision, err error) {
 	d := &decider{Backups: b, Decision: Decision{Catalog: b.Stored}, slots: slots}
 	d.Catalog.Entries, d.Catalog.Waiting = slices.Clone(b.Stored.Entries), ""
+	for _, run := range []*catalog.Run{&d.Catalog.Run, &d.Catalog.Aborted} {
+		// Users of the namespace can edit the catalog, and must not reserve a slot indefinitely.
+		if limit := b.Now.Add(jobs.BackupTimeout); run.Deadline.After(limit) {
+			run.Started, run.Deadline = metav1.NewTime(b.Now), metav1.NewTime(limit)
+		}
+	}
 	for i := range b.Objects {
 		d.Catalog.Import(&b.Objects[i])
 	}

@@ -123,3 +123,13 @@ func TestDecide_OnlyStalledJobYieldsItsSlot(t *testing.T) {
 		assert.Equal(t, tc.yields, decision.DeleteJob != nil, name)
 	}
 }
+
+func TestDecide_LimitsForgedDeadline(t *testing.T) {
+	t.Parallel()
+	s := states.Available(t, "backup: {claimName: snapshots}")
+	b := &state.Backups{Now: s.Now, Names: s.Names(), JobUnknown: true}
+	b.Stored.Run = catalog.Run{ID: "1", Deadline: metav1.NewTime(s.Now.AddDate(1, 0, 0))}
+	decision, err := backup.Decide(b, queue.New(1))
+	require.NoError(t, err)
+	assert.WithinDuration(t, s.Now.Add(time.Hour), decision.Slot.Deadline, 5*time.Minute)
+}

@@ -58,6 +58,7 @@ func readZones(ctx context.Context, live client.Reader, s *state.State) {
 		}
 		node := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}}
 		if zone == "" && client.IgnoreNotFound(live.Get(ctx, client.ObjectKey{Name: name}, node)) != nil {
+			s.Etcd.UnreadableNode = name
 			poll(s, maxBackoff)
 		}
 		s.Etcd.Zones[name] = cmp.Or(zone, node.Labels[corev1.LabelTopologyZone])

@@ -155,3 +155,13 @@ func TestDrain_EvictedMemberDoesNotBecomeLeader(t *testing.T) {
 	assert.Equal(t, etcd.TransferLeadership, change.Kind)
 	assert.Equal(t, s.Member(3).Entry.ID, change.Successor)
 }
+
+func TestHealth_ReportsUnknownZones(t *testing.T) {
+	t.Parallel()
+	s := states.Available(t, members(3))
+	for i, node := range []string{"a", "b", "c"} {
+		s.Member(i).Pod.Spec.NodeName = node
+	}
+	s.Etcd.UnreadableNode = "b"
+	s.Decide().Expect(states.True(healthy, `not checked, because Node "b"`))
+}

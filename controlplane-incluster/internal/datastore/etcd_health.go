@@ -96,6 +96,10 @@ func (e managedEtcd) sharedFailureDomain(votes quorum.Votes) (reason, message st
 			}
 		}
 	}
+	if node := e.Etcd.UnreadableNode; node != "" {
+		return controlplanev1.HealthyReason, fmt.Sprintf("The zones of the members were not checked, because Node %.253q "+
+			"cannot be read; on a remote host, grant the permission to get nodes", node)
+	}
 	return "", ""
 }
 

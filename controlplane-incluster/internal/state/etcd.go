@@ -29,6 +29,8 @@ type Etcd struct {
 	Pods    []corev1.Pod
 	// Zones maps the Nodes of the pods to their zones, where known. It is only read while three or more pods are ready.
 	Zones map[string]string
+	// UnreadableNode is a Node whose zone could not be read, or "".
+	UnreadableNode string
 	// PodWarning explains why a StatefulSet cannot create its pod, for example because of a quota.
 	PodWarning       string
 	ServerSecret     *corev1.Secret

@@ -77,6 +77,9 @@ func (c *Catalog) RecordFailure(snapshot snapshots.Info, failure string, now tim
 func (c *Catalog) RecordVerified(snapshot snapshots.Info, retention snapshots.Retention) []string {
 	c.recordBackup(snapshot, SnapshotVerifiedReason, "")
 	c.Schedule.RecordSuccess()
+	if c.Check.Problem != "" {
+		c.Check.Time = metav1.Time{} // Check again now: checks run where a restore would, possibly on other nodes than backups.
+	}
 	c.Check.Confirmed, c.Check.Problem = true, ""
 	tracked := c.trackedEntries()
 	expired := retention.Expired(slices.Collect(maps.Keys(tracked)), snapshot.Name)
