@@ -9,8 +9,6 @@ import (
 	"github.com/google/cel-go/cel"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	k0smotronv1 "github.com/k0smotron/k0smotron/bootstrap/api/k0smotron/v1beta2"
 )
 
 func TestGitOps_HealthCheckAcceptsFinishedTokens(t *testing.T) {
@@ -22,10 +20,10 @@ func TestGitOps_HealthCheckAcceptsFinishedTokens(t *testing.T) {
 	program, err := env.Program(parsed)
 	require.NoError(t, err)
 	for ready, healthy := range map[[2]string]bool{
-		{"True", "Ready"}:                    true,
-		{"False", k0smotronv1.ExpiredReason}: true,
-		{"False", k0smotronv1.RevokedReason}: true,
-		{"False", "WaitingForCluster"}:       false,
+		{"True", "Ready"}:              true,
+		{"False", "Expired"}:           true,
+		{"False", "Revoked"}:           true,
+		{"False", "WaitingForCluster"}: false,
 	} {
 		condition := map[string]string{"type": "Ready", "status": ready[0], "reason": ready[1]}
 		result, _, err := program.Eval(map[string]any{"status": map[string]any{"conditions": []any{condition}}})

@@ -69,8 +69,12 @@ func majority(reason string) map[string]alertCase {
 
 var alertCases = map[string]map[string]alertCase{
 	"K0smotronManagerDown": {
-		"Stopped":      {series: series{leader: "1+0x170 stale"}, firing: "critical"},
-		"ShardDown":    {series: series{leader: "1", "k0smotron_manager_shards": "2"}, firing: "critical", job: monitoring.Hosted},
+		"Stopped": {series: series{leader: "1+0x170 stale"}, firing: "critical"},
+		"ShardDown": {
+			series: series{leader: "1", "k0smotron_manager_shards": "2"},
+			firing: "critical",
+			job:    monitoring.Hosted,
+		},
 		"AllShards":    {series: series{leader: "1", leader + `{pod="b"}`: "1", "k0smotron_manager_shards": "2"}},
 		"NeverScraped": {firing: "critical"},
 		"Running":      {series: series{leader: "1"}},

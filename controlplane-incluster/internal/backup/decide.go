@@ -225,7 +225,12 @@ func (d *decider) inputs(run catalog.Run) string {
 	if run.Backup == "" {
 		return hash(d.Catalog.Check.Fingerprint, d.Hosted.ControlPlane.Generation)
 	}
-	return hash(d.Catalog.Check.Fingerprint, jobs.Retention(d.settings), servingRevision(d.Hosted).Name, settingsHash(d.Hosted))
+	return hash(
+		d.Catalog.Check.Fingerprint,
+		jobs.Retention(d.settings),
+		servingRevision(d.Hosted).Name,
+		settingsHash(d.Hosted),
+	)
 }
 
 // servingRevision returns the Secret of the revision that the oldest ready pod runs, because a newer revision may be

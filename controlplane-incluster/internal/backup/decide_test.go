@@ -82,7 +82,9 @@ func TestReportBackup_NamesCauseOfWait(t *testing.T) {
 func TestDecide_CheckOmitsRestrictedPatches(t *testing.T) {
 	t.Parallel()
 	s := states.Available(t, "backup: {claimName: snapshots}")
-	s.SetSpec(`patches: [{target: {kind: StatefulSet, component: etcd}, patch: {content: "spec: {template: {spec: {hostPID: true}}}"}}]`)
+	s.SetSpec(
+		`patches: [{target: {kind: StatefulSet, component: etcd}, patch: {content: "spec: {template: {spec: {hostPID: true}}}"}}]`,
+	)
 	for _, allowed := range []bool{false, true} {
 		s.Provider.AllowUnsafePatches = allowed
 		decision, err := backup.Decide(
@@ -113,7 +115,14 @@ func TestDecide_OnlyStalledJobYieldsItsSlot(t *testing.T) {
 		"Rejected":      {warning: "exceeded quota", yields: true},
 		"InjectedInit":  {pods: running("agent"), yields: true},
 	} {
-		b, slots := &state.Backups{Now: s.Now, Names: s.Names(), Hosted: s.State, Claim: &corev1.PersistentVolumeClaim{}}, queue.New(1)
+		b, slots := &state.Backups{
+			Now:    s.Now,
+			Names:  s.Names(),
+			Hosted: s.State,
+			Claim:  &corev1.PersistentVolumeClaim{},
+		}, queue.New(
+			1,
+		)
 		decision, err := backup.Decide(b, slots)
 		require.NoError(t, err)
 		require.NotEmpty(t, slots.Acquire(queue.Job{ID: "other"}, s.Now))

@@ -160,7 +160,10 @@ func (f *fleet) runJob(c *simulatedCluster) {
 	default:
 		file := snapshots.Name(f.now, 7)
 		c.stored = append(c.stored, snapshots.Listed{File: file})
-		exit(jobs.ContainerSnapshot, snapshots.InfoFormat().Encode(snapshots.Info{Name: c.Stored.Destination.Dir + "/" + file}))
+		exit(
+			jobs.ContainerSnapshot,
+			snapshots.InfoFormat().Encode(snapshots.Info{Name: c.Stored.Destination.Dir + "/" + file}),
+		)
 		exit(name, "")
 	}
 }

@@ -27,7 +27,10 @@ const (
 // settingsHash identifies spec.jobs, the backup location and further settings with which a user can fix a stuck Job.
 func settingsHash(s *state.State, more ...any) string {
 	spec := s.ControlPlane.Spec
-	sum, _ := k0sconfig.Hash("1", append(more, spec.Jobs, spec.Backup.SnapshotLocation)) // API types can always be encoded.
+	sum, _ := k0sconfig.Hash(
+		"1",
+		append(more, spec.Jobs, spec.Backup.SnapshotLocation),
+	) // API types can always be encoded.
 	return sum
 }
 
@@ -40,7 +43,8 @@ func checkJob(s *state.State, id string) *batchv1.Job {
 	if err != nil || !s.Provider.AllowUnsafePatches && draft.CheckRestrictions() != nil {
 		members.Pods.Patches = nil
 	}
-	return jobs.New(members, s.Provider, spec.Jobs).Check(id, spec.Backup.SnapshotLocation, s.Names().Snapshots(s.Identity))
+	return jobs.New(members, s.Provider, spec.Jobs).
+		Check(id, spec.Backup.SnapshotLocation, s.Names().Snapshots(s.Identity))
 }
 
 // backupJob returns the Job that backs up a control plane with the given pod templates.
@@ -94,7 +98,8 @@ func startProblem(job *batchv1.Job, warning string) string {
 // once its result is recorded, and a failed one when it is due for a retry.
 func deleteLingeringJobs(s *state.State, p *plan.Plan, condition string, pods []corev1.Pod, recorded bool) {
 	for _, pod := range pods {
-		if jobs.Lingers(pod) && (recorded || !jobs.Succeeded(pod) && s.Now.Sub(jobs.Exit(&pod).FinishedAt.Time) >= jobs.RetryDelay) {
+		if jobs.Lingers(pod) &&
+			(recorded || !jobs.Succeeded(pod) && s.Now.Sub(jobs.Exit(&pod).FinishedAt.Time) >= jobs.RetryDelay) {
 			p.Delete(condition, jobOf(&pod), "an injected container keeps its pod running")
 		}
 	}

@@ -49,7 +49,10 @@ func (r *Restore) inputs(s *state.State) string {
 
 // pods returns the pods of the current Job.
 func (r *Restore) pods(s *state.State) []corev1.Pod {
-	return slices.DeleteFunc(restorePods(s, r.Target), func(pod corev1.Pod) bool { return jobOf(&pod).Name != r.JobName(s) })
+	return slices.DeleteFunc(
+		restorePods(s, r.Target),
+		func(pod corev1.Pod) bool { return jobOf(&pod).Name != r.JobName(s) },
+	)
 }
 
 // deleteOtherJobs stops the Jobs for a previous location, because only one pod may write to the volume.

@@ -40,7 +40,10 @@ func (d *decider) collectResult() bool {
 		d.recordFailure(last.snapshot, cmp.Or(run.Problem, "the Job finished without a result"))
 		d.abortRun("it failed, and an injected container keeps its pod running")
 	case !d.Now.Before(run.Deadline.Time): // The Job's own deadline does not apply while it is suspended.
-		d.recordFailure(last.snapshot, cmp.Or(run.Problem, "the Job did not finish within "+run.Deadline.Sub(run.Started.Time).String()))
+		d.recordFailure(
+			last.snapshot,
+			cmp.Or(run.Problem, "the Job did not finish within "+run.Deadline.Sub(run.Started.Time).String()),
+		)
 		d.abortRun("it did not finish in time")
 	case d.stalled() && d.slots.Delays(d.Catalog.Slot(d.ClusterKey(), *run)):
 		cause := "the Job made no progress for " + stallTimeout.String() + " while the Jobs of other clusters were waiting"

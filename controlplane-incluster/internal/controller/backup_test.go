@@ -456,7 +456,10 @@ func TestBackup_LeavesNewerRecordsUnchanged(t *testing.T) {
 
 	for _, key := range []string{stored.MovedData.Key, catalog.ResultAnnotation} {
 		f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[key] = newer })
-		_, err := f.reconciler.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.controlPlane)})
+		_, err := f.reconciler.Reconcile(
+			t.Context(),
+			ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.controlPlane)},
+		)
 		require.ErrorIs(t, err, record.ErrNewer)
 		require.ErrorContains(t, err, key)
 	}

@@ -30,7 +30,12 @@ import (
 // manager's last writes.
 func (r BackupReconciler) startedJobs(ctx context.Context) (started []queue.Job, _ error) {
 	all := &controlplanev1.K0smotronControlPlaneList{}
-	if err := r.base.Client.List(ctx, all, client.InNamespace(r.base.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+	if err := r.base.Client.List(
+		ctx,
+		all,
+		client.InNamespace(r.base.Namespace),
+		client.UnsafeDisableDeepCopy,
+	); err != nil {
 		return nil, fmt.Errorf("listing control planes: %w", err)
 	}
 	for i := range all.Items {
@@ -92,11 +97,18 @@ func (r *backupReconcile) observeBackups(
 }
 
 // readUnattendedJob reads the Job of a cluster that is not reconciled, so that its slot is released when it finishes.
-func (r *backupReconcile) readUnattendedJob(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) (err error) {
+func (r *backupReconcile) readUnattendedJob(
+	ctx context.Context,
+	controlPlane *controlplanev1.K0smotronControlPlane,
+) (err error) {
 	b := r.state
 	b.JobUnknown = controlPlane.Spec.RemoteHostCluster.IsSet()
 	if id := b.Stored.Unfinished().ID; id != "" && !b.JobUnknown {
-		b.Job, err = find[batchv1.Job](ctx, client.ObjectKey{Namespace: b.Names.Namespace, Name: b.Names.BackupJob(id)}, r.Live)
+		b.Job, err = find[batchv1.Job](
+			ctx,
+			client.ObjectKey{Namespace: b.Names.Namespace, Name: b.Names.BackupJob(id)},
+			r.Live,
+		)
 	}
 	return err
 }
@@ -228,7 +240,8 @@ func (r *backupReconcile) readOrphanedJob(ctx context.Context, s *state.State) e
 			r.state.Job, err = find[batchv1.Job](ctx, named(s, name), r.Live)
 		}
 	}
-	if job := r.state.Job; job != nil && !labels.Set(s.Names().Selector(desired.RoleBackup)).AsSelector().Matches(labels.Set(job.Labels)) {
+	if job := r.state.Job; job != nil &&
+		!labels.Set(s.Names().Selector(desired.RoleBackup)).AsSelector().Matches(labels.Set(job.Labels)) {
 		r.state.Job = nil
 	}
 	return err

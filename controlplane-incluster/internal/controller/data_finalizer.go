@@ -56,7 +56,11 @@ func (r *Reconciler) prepareRelease(ctx context.Context, object client.Object) (
 	secret, isSecret := object.(*corev1.Secret)
 	if !isSecret { // This cluster can be the remote host of a Cluster in another management cluster.
 		names := desired.Names{Cluster: object.GetLabels()[clusterv1.ClusterNameLabel]}
-		owner, err := find[corev1.ConfigMap](ctx, client.ObjectKey{Namespace: object.GetNamespace(), Name: names.Host()}, r.Live)
+		owner, err := find[corev1.ConfigMap](
+			ctx,
+			client.ObjectKey{Namespace: object.GetNamespace(), Name: names.Host()},
+			r.Live,
+		)
 		return owner == nil, err
 	}
 	if isHostAccess(secret.Name, secret.Labels) {

@@ -116,7 +116,11 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	for range 3 {
 		f.reconcile()
 	}
-	assert.Equal(t, stored.MovedDataRecord{Snapshot: last, Source: f.controlPlane.UID}, stored.MovedData.Get(f.controlPlane))
+	assert.Equal(
+		t,
+		stored.MovedDataRecord{Snapshot: last, Source: f.controlPlane.UID},
+		stored.MovedData.Get(f.controlPlane),
+	)
 	assert.False(t, f.moveBlocked())
 	assert.Zero(t, *f.etcdSet().Spec.Replicas)
 	assert.NotContains(t, f.etcdClaim().Finalizers, contract.DataFinalizer, "the source volume must be released")

@@ -123,7 +123,11 @@ func TestDrain_IsNotBlockedByStoppedEtcd(t *testing.T) {
 func TestDisruptionBudget_DoesNotMatchStatefulSetSelector(t *testing.T) {
 	t.Parallel()
 	s := states.Available(t, members(3))
-	assert.NotSubset(t, s.Member(0).StatefulSet.Spec.Selector.MatchLabels, s.Etcd.DisruptionBudget.Spec.Selector.MatchLabels)
+	assert.NotSubset(
+		t,
+		s.Member(0).StatefulSet.Spec.Selector.MatchLabels,
+		s.Etcd.DisruptionBudget.Spec.Selector.MatchLabels,
+	)
 }
 
 func TestHealth_ReportsMajorityInOneFailureDomain(t *testing.T) {

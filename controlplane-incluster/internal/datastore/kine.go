@@ -44,7 +44,9 @@ func (k kine) Plan(p *plan.Plan, _ pki.Issuer) {
 
 func (k kine) Connection() Connection {
 	return Connection{
-		Usable: k.validate() == nil, Prefix: k.Identity.KeyPrefix(k.Names().Cluster), DataSource: dataSource(k.DatastoreSecret),
+		Usable:     k.validate() == nil,
+		Prefix:     k.Identity.KeyPrefix(k.Names().Cluster),
+		DataSource: dataSource(k.DatastoreSecret),
 	}
 }
 

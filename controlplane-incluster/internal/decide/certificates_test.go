@@ -175,7 +175,10 @@ func TestCertificates_UsesAndRenewsIntermediateCAs(t *testing.T) {
 		data, client := s.Etcd.ServerSecret.Data, s.K0s.Revision.EtcdClient()
 		etcd := issuers.Peer{Cert: data["server.crt"], Key: data["server.key"], Trusts: data["ca.crt"]}
 		trusts := s.K0s.Revision.Pair(pki.EtcdCA).Cert
-		require.NoError(t, issuers.Handshake(t, s.Now, issuers.Peer{Cert: client.Cert, Key: client.Key, Trusts: trusts}, etcd))
+		require.NoError(
+			t,
+			issuers.Handshake(t, s.Now, issuers.Peer{Cert: client.Cert, Key: client.Key, Trusts: trusts}, etcd),
+		)
 		for _, server := range []issuers.Peer{api, etcd} {
 			sibling := company.Issue(t, "sibling", nil, s.Now).Peer(t, server.Trusts)
 			require.ErrorContains(t, issuers.Handshake(t, s.Now, sibling, server), "unknown authority")

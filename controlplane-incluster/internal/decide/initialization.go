@@ -26,7 +26,9 @@ func planInitialization(s *state.State, p *plan.Plan, store datastore.Datastore)
 		return
 	}
 	recorded := identity.For(s.ClusterMeta())
-	recorded.Storage, recorded.Keys, recorded.Endpoint = s.Probe.Storage, identity.Fingerprints(p.Pairs), p.Endpoint.Endpoint
+	recorded.Storage, recorded.Keys, recorded.Endpoint = s.Probe.Storage, identity.Fingerprints(
+		p.Pairs,
+	), p.Endpoint.Endpoint
 	if prefix := store.Connection().Prefix; prefix != recorded.KeyPrefix(s.Names().Cluster) {
 		recorded.Prefix = prefix
 	}

@@ -34,7 +34,10 @@ func planKubeconfig(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	}
 	endpoint := p.Endpoint.Endpoint.URL()
 	admin := kubeconfig.Admin{Cluster: s.Cluster.Name, Server: kubeconfigServer(s, endpoint), ClientCA: &clientCA}
-	result, err := kubeconfig.Renew(issuer, kubeconfig.RenewalInput{Now: s.Now, CA: ca, Admin: admin, Current: s.Kubeconfig})
+	result, err := kubeconfig.Renew(
+		issuer,
+		kubeconfig.RenewalInput{Now: s.Now, CA: ca, Admin: admin, Current: s.Kubeconfig},
+	)
 	join, joinErr := contract.JoinInfoSecret(s.ClusterKey(), contract.JoinInfo{WorkerURL: endpoint, CA: ca.PEM})
 	if err := cmp.Or(err, joinErr); err != nil {
 		p.Failed[condition] = err

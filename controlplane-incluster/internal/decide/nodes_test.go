@@ -52,7 +52,10 @@ func TestK0s_AutoscalerAnnotations(t *testing.T) {
 	s.SetSpec("replicas: 3")
 	s.Settle()
 	assert.Equal(t, "data,run,tmp", s.K0s.Pods[0].Annotations[volumes])
-	assert.False(t, slices.ContainsFunc(s.Member(0).Pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil }))
+	assert.False(
+		t,
+		slices.ContainsFunc(s.Member(0).Pod.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil }),
+	)
 	replicated := revision(s).Name
 	s.SetSpec("replicas: 1")
 	s.Settle()

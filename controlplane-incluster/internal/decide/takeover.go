@@ -32,7 +32,10 @@ func planTakeover(s *state.State, p *plan.Plan) bool {
 	for _, m := range s.MembersWhere(func(m *state.Member) bool { return m.Volume.Claim != nil }) {
 		p.Add(plan.Required, plan.SetClusterOwner{Object: m.Volume.Claim})
 		if canceled := m.Volume.MovedBy == s.ControlPlane.UID && !s.IsMoveSource(); canceled {
-			p.Add(plan.Required, plan.PatchMetadata{Object: m.Volume.Claim, RemoveAnnotation: controlplanev1.MovedAwayAnnotation})
+			p.Add(
+				plan.Required,
+				plan.PatchMetadata{Object: m.Volume.Claim, RemoveAnnotation: controlplanev1.MovedAwayAnnotation},
+			)
 		}
 	}
 	if s.IdentitySecret != nil {

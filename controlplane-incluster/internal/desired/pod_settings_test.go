@@ -40,8 +40,12 @@ func allPods(t *testing.T, spec string, env ...corev1.EnvVar) map[string]corev1.
 	}
 	from := controlplanev1.RestoreSpec{SnapshotLocation: settings.Backup.SnapshotLocation}
 	return map[string]corev1.PodTemplateSpec{
-		"k0s": revision.Template, "etcd": set.Spec.Template, "canary": etcd.Canary(set, nil).Spec.Template,
-		"backup":  builder.Backup(jobs.Backup{ID: "a", Settings: settings.Backup, Dir: "dir", Prefix: "/tiger"}).Spec.Template,
+		"k0s":    revision.Template,
+		"etcd":   set.Spec.Template,
+		"canary": etcd.Canary(set, nil).Spec.Template,
+		"backup": builder.Backup(
+			jobs.Backup{ID: "a", Settings: settings.Backup, Dir: "dir", Prefix: "/tiger"},
+		).Spec.Template,
 		"check":   builder.Check("a", settings.Backup.SnapshotLocation, "dir").Spec.Template,
 		"restore": jobs.New(etcd, installation, settings.Jobs).Restore(jobs.Restore{From: from}).Spec.Template,
 	}

@@ -74,7 +74,11 @@ func (g *Guard) Check(ctx context.Context) error {
 		return nil
 	}
 	// A tool that copied the volume may have replaced the link with a directory.
-	if err := errors.Join(os.RemoveAll(link), os.MkdirAll(filepath.Dir(link), 0o700), os.Symlink(g.PKI, link)); err != nil {
+	if err := errors.Join(
+		os.RemoveAll(link),
+		os.MkdirAll(filepath.Dir(link), 0o700),
+		os.Symlink(g.PKI, link),
+	); err != nil {
 		return fmt.Errorf("marking the etcd volume as checked: %w", err)
 	}
 	return nil

@@ -184,7 +184,10 @@ func rollingOut(in input) conditions.Result {
 	}
 	for _, set := range in.plan.EtcdStatefulSets {
 		if desired.EtcdRollingOut(set) {
-			changes = append(changes, etcdChange(set)+state.PodProblems(in.Etcd.Pods)+state.PodCreationProblem(in.Etcd.PodWarning))
+			changes = append(
+				changes,
+				etcdChange(set)+state.PodProblems(in.Etcd.Pods)+state.PodCreationProblem(in.Etcd.PodWarning),
+			)
 		}
 	}
 	for _, m := range in.Etcd.Members {

@@ -129,10 +129,11 @@ func (m *Member) dataErased() bool {
 
 // dataMissing reports whether the pod found an empty volume where it expected data.
 func (m *Member) dataMissing() bool {
-	return m.dataErased() || m.Pod != nil && slices.ContainsFunc(m.Pod.Status.InitContainerStatuses, func(c corev1.ContainerStatus) bool {
-		exit := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
-		return c.Name == desired.ContainerCheckData && exit != nil && exit.ExitCode == etcd.ExitCodeNoData
-	})
+	return m.dataErased() ||
+		m.Pod != nil && slices.ContainsFunc(m.Pod.Status.InitContainerStatuses, func(c corev1.ContainerStatus) bool {
+			exit := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
+			return c.Name == desired.ContainerCheckData && exit != nil && exit.ExitCode == etcd.ExitCodeNoData
+		})
 }
 
 // ReadinessChanged returns when the readiness of the pod last changed, or the zero time if there is no pod.

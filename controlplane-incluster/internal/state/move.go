@@ -21,7 +21,8 @@ func (s *State) IsMoveTarget() bool {
 
 // IsMoveSource reports whether the user has requested a move to another management cluster.
 func (s *State) IsMoveSource() bool {
-	return s.HasAnnotation(controlplanev1.MoveAnnotation) && !s.IsMoveTarget() && !s.ControlPlane.Spec.RemoteHostCluster.IsSet()
+	return s.HasAnnotation(controlplanev1.MoveAnnotation) && !s.IsMoveTarget() &&
+		!s.ControlPlane.Spec.RemoteHostCluster.IsSet()
 }
 
 // ReadyToMove reports whether the source of a move has taken and verified its final snapshot.

@@ -119,7 +119,10 @@ func (s *State) DeletionSkipsHost() bool {
 	switch status := s.HostStatus(); {
 	case !s.Deleting() || status == HostReady:
 		return false
-	case !s.Cluster.Deleting, status == HostUnused, status == HostInUse, s.HasAnnotation(controlplanev1.AbandonHostAnnotation):
+	case !s.Cluster.Deleting,
+		status == HostUnused,
+		status == HostInUse,
+		s.HasAnnotation(controlplanev1.AbandonHostAnnotation):
 		return true
 	default: // The deletion removes the identity, then the owner on the host, and then the access Secret.
 		return s.IdentitySecret == nil && (status == HostChanged || s.Host.Access == nil)

@@ -31,7 +31,11 @@ func TestFormats(t *testing.T) {
 	testenv.GoldenRecord(t, stored.Membership, stored.MembershipRecord{Start: stored.Stopped, Leaving: true})
 	testenv.GoldenRecord(t, stored.MovedData, stored.MovedDataRecord{Snapshot: "tiger/a.db", Source: "uid"})
 	testenv.GoldenRecord(t, stored.Volume, stored.VolumeRecord{State: "Restoring", Snapshot: "tiger/a.db"})
-	testenv.GoldenRecord(t, stored.Revision, stored.RevisionRecord{Issued: metav1.NewTime(testenv.Now), Template: template})
+	testenv.GoldenRecord(
+		t,
+		stored.Revision,
+		stored.RevisionRecord{Issued: metav1.NewTime(testenv.Now), Template: template},
+	)
 	testenv.GoldenRecord(t, stored.EtcdSize, stored.EtcdSizeRecord{Members: 3, Replicas: 1})
 	constraints := desired.ConstraintsOf(&controlplanev1.K0smotronControlPlane{})
 	constraints.ControlPlane, constraints.Minors, constraints.KubeconfigGeneration = "uid", []int{36}, 2

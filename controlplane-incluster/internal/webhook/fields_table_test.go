@@ -257,9 +257,13 @@ var fieldCases = map[string]fieldCase{
 		spec: "manifests: [{name: a, persistentVolumeClaim: {claimName: @}}]", invalid: "A", objects: "k0s manifests",
 	},
 
-	"jobs.podMetadata":       {spec: "jobs: {podMetadata: {labels: {a: @}}}", invalid: "a b", objects: jobPods},
-	"jobs.nodeSelector":      {spec: "jobs: {nodeSelector: {a: @}}", invalid: "a b", objects: jobPods},
-	"jobs.tolerations":       {spec: "jobs: {tolerations: [{key: @, operator: Exists}]}", invalid: "a b", objects: jobPods},
+	"jobs.podMetadata":  {spec: "jobs: {podMetadata: {labels: {a: @}}}", invalid: "a b", objects: jobPods},
+	"jobs.nodeSelector": {spec: "jobs: {nodeSelector: {a: @}}", invalid: "a b", objects: jobPods},
+	"jobs.tolerations": {
+		spec:    "jobs: {tolerations: [{key: @, operator: Exists}]}",
+		invalid: "a b",
+		objects: jobPods,
+	},
 	"jobs.priorityClassName": {spec: "jobs: {priorityClassName: @}", invalid: "A", objects: jobPods},
 	"jobs.resources": {
 		spec:    "jobs: {resources: {requests: {memory: 1Gi}, limits: {memory: @}}}",

@@ -17,7 +17,11 @@ import (
 )
 
 // validateJobs sends a pod template with only the settings of spec.jobs through a dry run.
-func (c ControlPlane) validateJobs(ctx context.Context, names desired.Names, spec controlplanev1.JobsSpec) field.ErrorList {
+func (c ControlPlane) validateJobs(
+	ctx context.Context,
+	names desired.Names,
+	spec controlplanev1.JobsSpec,
+) field.ErrorList {
 	var errs field.ErrorList
 	for _, key := range slices.Sorted(maps.Keys(spec.PodMetadata.Annotations)) {
 		if strings.HasPrefix(key, corev1.DeprecatedAppArmorBetaContainerAnnotationKeyPrefix) {

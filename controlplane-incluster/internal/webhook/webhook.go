@@ -174,7 +174,9 @@ func validateMovable(before, after *controlplanev1.K0smotronControlPlane) field.
 	if after.Spec.RemoteHostCluster.IsSet() {
 		message = "a control plane on a remote host keeps running during a move; run clusterctl move without this annotation"
 	}
-	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(controlplanev1.MoveAnnotation), message)}
+	return field.ErrorList{
+		field.Forbidden(field.NewPath("metadata", "annotations").Key(controlplanev1.MoveAnnotation), message),
+	}
 }
 
 // validateMoveUpdate rejects changes that would make a move impossible to complete or to cancel.

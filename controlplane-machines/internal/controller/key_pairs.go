@@ -82,7 +82,11 @@ func (o *observation) reportPair(purpose pki.Purpose, err error) {
 }
 
 // ensurePairSecret returns the Secret of a pair, or nil if it is lost. It never overwrites an existing pair.
-func (r *Reconciler) ensurePairSecret(ctx context.Context, o *observation, purpose pki.Purpose) (*corev1.Secret, error) {
+func (r *Reconciler) ensurePairSecret(
+	ctx context.Context,
+	o *observation,
+	purpose pki.Purpose,
+) (*corev1.Secret, error) {
 	key, secret := o.objectKey(purpose.SecretName(o.Cluster.Name)), &corev1.Secret{}
 	for _, reader := range []client.Reader{r.Client, r.Live} {
 		if exists, err := lookup(ctx, reader, key, secret); err != nil {

@@ -103,7 +103,12 @@ type racingReader struct {
 	after func(name string)
 }
 
-func (r racingReader) Get(ctx context.Context, key client.ObjectKey, o client.Object, options ...client.GetOption) error {
+func (r racingReader) Get(
+	ctx context.Context,
+	key client.ObjectKey,
+	o client.Object,
+	options ...client.GetOption,
+) error {
 	defer r.after(key.Name)
 	return r.Reader.Get(ctx, key, o, options...)
 }
@@ -112,12 +117,17 @@ func TestReconcile_LeavesNewerIdentityAlone(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).settled()
 	recovery := get(f, contract.RecoverySecretName(f.cluster.Name), &corev1.Secret{})
-	testenv.Golden(t, "testdata/recovery-secret.txt", fmt.Appendln(nil, recovery.Type, slices.Sorted(maps.Keys(recovery.Data))))
+	testenv.Golden(
+		t,
+		"testdata/recovery-secret.txt",
+		fmt.Appendln(nil, recovery.Type, slices.Sorted(maps.Keys(recovery.Data))),
+	)
 	env.Change(t, recovery, func() { recovery.Data[identity.SecretKey] = []byte(`{"v":2}`) })
 	require.NoError(t, env.Client.Delete(t.Context(), recovery))
 	f.change(replicas(3))
 	f.steps(3)
-	_, err := f.reconciler.Finalizer().Reconcile(t.Context(), reconcile.Request{NamespacedName: client.ObjectKeyFromObject(recovery)})
+	_, err := f.reconciler.Finalizer().
+		Reconcile(t.Context(), reconcile.Request{NamespacedName: client.ObjectKeyFromObject(recovery)})
 	require.NoError(t, err)
 	assert.Equal(t, record.UnreadableReason, f.condition(controlplanev1.AvailableCondition).Reason)
 	assert.Equal(t, recovery.Data, get(f, recovery.Name, &corev1.Secret{}).Data)

@@ -59,7 +59,12 @@ type staleSecret struct {
 	secret *corev1.Secret
 }
 
-func (c staleSecret) Get(ctx context.Context, key client.ObjectKey, into client.Object, options ...client.GetOption) error {
+func (c staleSecret) Get(
+	ctx context.Context,
+	key client.ObjectKey,
+	into client.Object,
+	options ...client.GetOption,
+) error {
 	if secret, ok := into.(*corev1.Secret); ok && key.Name == c.secret.Name {
 		c.secret.DeepCopyInto(secret)
 		return nil

@@ -22,8 +22,10 @@ func TestAuthorize_QuarantinesCopyWithUnreadableRecord(t *testing.T) {
 	authority := decide.Authorize(state.Ownership{
 		ControlPlane: &controlplanev1.K0sControlPlane{},
 		Cluster:      &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "park", Name: "tiger", UID: "2"}},
-		Machines:     []*clusterv1.Machine{{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{identity.Annotation: "{"}}}},
-		Recovery:     &corev1.Secret{Data: map[string][]byte{identity.SecretKey: []byte(original.String())}},
+		Machines: []*clusterv1.Machine{
+			{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{identity.Annotation: "{"}}},
+		},
+		Recovery: &corev1.Secret{Data: map[string][]byte{identity.SecretKey: []byte(original.String())}},
 	})
 	assert.Equal(t, decide.Quarantine, authority.Mode)
 }

@@ -104,8 +104,25 @@ func newPolicyFixture(t *testing.T) policyFixture {
 		n.kubectl("delete", "namespace", policyNamespace, "--timeout=3m")
 	})
 	n.kubectl("apply", files)
-	n.kubectl("label", "namespace", policyNamespace, enforceLabel+"restricted", "requirements=", "mutations=", "templates=",
-		"digests=", "messages=", "probes=", "resources=", "env=", "annotations=", "tolerations=", "sidecars=", "ttl=", "claims=")
+	n.kubectl(
+		"label",
+		"namespace",
+		policyNamespace,
+		enforceLabel+"restricted",
+		"requirements=",
+		"mutations=",
+		"templates=",
+		"digests=",
+		"messages=",
+		"probes=",
+		"resources=",
+		"env=",
+		"annotations=",
+		"tolerations=",
+		"sidecars=",
+		"ttl=",
+		"claims=",
+	)
 	lab.EnforceNetworkPolicies(t)
 	images := func(args ...string) string {
 		output, err := command.Output(t.Context(), "ctr",
@@ -139,7 +156,9 @@ func (n policyFixture) deleteCluster() {
 }
 
 func (n policyFixture) workload(args ...string) {
-	config, err := base64.StdEncoding.DecodeString(n.kubectl("get", "secret/example-kubeconfig", "--output=jsonpath={.data.value}"))
+	config, err := base64.StdEncoding.DecodeString(
+		n.kubectl("get", "secret/example-kubeconfig", "--output=jsonpath={.data.value}"),
+	)
 	require.NoError(n.t, err)
 	require.NoError(n.t,
 		command.Run(n.t.Context(), lab.Paths.Kubernetes("kubectl"), append(args, "--kubeconfig="+n.file(string(config)))...))
@@ -151,7 +170,15 @@ func conditionField(conditionType, field string) string {
 
 func (n policyFixture) waitFor(object, path, text string) {
 	took := framework.Eventually(n.t, 8*time.Minute, func() error {
-		if value := n.kubectl("get", object, "--ignore-not-found", "--output=jsonpath="+path); !strings.Contains(value, text) {
+		if value := n.kubectl(
+			"get",
+			object,
+			"--ignore-not-found",
+			"--output=jsonpath="+path,
+		); !strings.Contains(
+			value,
+			text,
+		) {
 			return fmt.Errorf("%s of %s is %q", path, object, value)
 		}
 		return nil

@@ -64,7 +64,11 @@ func TestHosted(t *testing.T) {
 		c.BackUp(step)
 	})
 	cluster.Step(t, "StoppedEtcd", p.stoppedEtcd)
-	cluster.Step(t, "AlertsClear", func(t *testing.T, c framework.Cluster) { p.waitFor(t, of(c, "ALERTS", unexpected), 0) })
+	cluster.Step(
+		t,
+		"AlertsClear",
+		func(t *testing.T, c framework.Cluster) { p.waitFor(t, of(c, "ALERTS", unexpected), 0) },
+	)
 	cluster.Step(t, "Dashboards", p.dashboards)
 	cluster.Step(t, "Hibernation", p.hibernation)
 	cluster.Step(t, "Deletion", func(t *testing.T, c framework.Cluster) {

@@ -124,7 +124,14 @@ func erase(dir string) error {
 func byName(node string) string { return "--selector=kubernetes.io/hostname=" + node }
 
 func (k kubectl) drain(ctx context.Context, node string, timeout time.Duration) error {
-	_, err := k.run(ctx, "drain", byName(node), "--ignore-daemonsets", "--delete-emptydir-data", "--timeout="+timeout.String())
+	_, err := k.run(
+		ctx,
+		"drain",
+		byName(node),
+		"--ignore-daemonsets",
+		"--delete-emptydir-data",
+		"--timeout="+timeout.String(),
+	)
 	return err
 }
 

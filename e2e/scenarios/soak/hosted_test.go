@@ -108,7 +108,13 @@ func (h hosted) waitForRecovery(t *testing.T) {
 
 // waitForReplicas waits for a healthy control plane with exactly count ready and up-to-date pods of k0s and of etcd.
 func (h hosted) waitForReplicas(t *testing.T, count int) {
-	rollout := h.management.retry(t, "get", hostedKind, h.Name, "--output=jsonpath={.spec.podMetadata.annotations.rollout}")
+	rollout := h.management.retry(
+		t,
+		"get",
+		hostedKind,
+		h.Name,
+		"--output=jsonpath={.spec.podMetadata.annotations.rollout}",
+	)
 	framework.Eventually(t, recoveryTimeout, func() error {
 		time.Sleep(2 * time.Second)
 		for _, role := range []string{"etcd", "controlplane"} {
@@ -172,7 +178,10 @@ func (h hosted) loseVolume(t *testing.T, fault soak.Fault) {
 		"--output=jsonpath={.items[*].spec.volumeName}"))
 	require.NotEmpty(t, volumes)
 	volume := &corev1.PersistentVolume{}
-	require.NoError(t, h.secondary.Client.Get(t.Context(), client.ObjectKey{Name: volumes[fault.Target%len(volumes)]}, volume))
+	require.NoError(
+		t,
+		h.secondary.Client.Get(t.Context(), client.ObjectKey{Name: volumes[fault.Target%len(volumes)]}, volume),
+	)
 	node := volume.Spec.NodeAffinity.Required.NodeSelectorTerms[0].MatchExpressions[0].Values[0]
 	logf(t, "Erasing %s on %s", volume.Spec.ClaimRef.Name, node)
 	signal := func(name string) {

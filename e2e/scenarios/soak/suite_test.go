@@ -112,7 +112,8 @@ func withClients(t *testing.T, cluster framework.Cluster, do func()) (history so
 }
 
 func kubeconfigOf(t *testing.T, cluster framework.Cluster) string {
-	content := cluster.Lab().Kubectl(t, "get", "secret", cluster.Name+"-kubeconfig", "--template={{base64decode .data.value}}")
+	content := cluster.Lab().
+		Kubectl(t, "get", "secret", cluster.Name+"-kubeconfig", "--template={{base64decode .data.value}}")
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
 	return file

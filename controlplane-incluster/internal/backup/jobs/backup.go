@@ -143,7 +143,8 @@ func (b Builder) etcdServer(backup Backup) corev1.Container {
 	resources := serverResources(container, etcdMemory)
 	backup.addDisk(&resources)
 	// A request of zero is for nodes that report no ephemeral storage.
-	if disk, set := desired.MainContainer(b.K0s).Resources.Requests[corev1.ResourceEphemeralStorage]; set && disk.IsZero() {
+	if disk, set := desired.MainContainer(b.K0s).Resources.Requests[corev1.ResourceEphemeralStorage]; set &&
+		disk.IsZero() {
 		resources.Requests[corev1.ResourceEphemeralStorage] = disk
 	}
 	return b.server(container, resources)

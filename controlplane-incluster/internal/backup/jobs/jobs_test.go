@@ -69,7 +69,12 @@ func TestBackup_ResourcesFollowDatabase(t *testing.T) {
 		}
 		assert.Equal(t, tc.want, got, name)
 		for _, container := range containers(pods[2]) {
-			assert.Equal(t, containers(pods[0])["restore"].Resources, container.Resources, "a restore needs no more than its backup")
+			assert.Equal(
+				t,
+				containers(pods[0])["restore"].Resources,
+				container.Resources,
+				"a restore needs no more than its backup",
+			)
 			assert.NotContains(t, container.Resources.Limits, corev1.ResourceEphemeralStorage, name)
 		}
 	}
@@ -112,7 +117,11 @@ func TestBackup_RunsOnK0sNodeOnlyForSharedClaim(t *testing.T) {
 		{"mounts: [{path: /a, persistentVolumeClaim: {claimName: a}}]", true, false},
 		{"manifests: [{name: a, persistentVolumeClaim: {claimName: a}}]", true, false},
 	} {
-		pods := render(t, tc.spec+"\nnodeSelector: {pool: a}\njobs: {nodeSelector: {pool: b}}", jobs.Backup{K0sOnOneNode: tc.oneNode})
+		pods := render(
+			t,
+			tc.spec+"\nnodeSelector: {pool: a}\njobs: {nodeSelector: {pool: b}}",
+			jobs.Backup{K0sOnOneNode: tc.oneNode},
+		)
 		required := pods[0].Spec.Affinity.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution
 		assert.Equal(t, tc.pinned, len(required) == 1, tc)
 		assert.Equal(t, tc.pinned, pods[0].Spec.NodeSelector["pool"] == "a", tc)

@@ -88,7 +88,11 @@ func (b Builder) bucketStep(
 }
 
 // listingStep returns a container for a subcommand that only lists the snapshots in a volume or bucket.
-func (b Builder) listingStep(command string, location controlplanev1.SnapshotLocation, args ...string) corev1.Container {
+func (b Builder) listingStep(
+	command string,
+	location controlplanev1.SnapshotLocation,
+	args ...string,
+) corev1.Container {
 	if location.Bucket.URL != "" {
 		return b.bucketStep(command, location.Bucket, nil, append(args, "--timeout=2m")...)
 	}
