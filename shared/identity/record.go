@@ -97,15 +97,15 @@ func ReadStored(secret *corev1.Secret) (Record, error) {
 }
 
 // Check returns an error if the manager must not act on a cluster because a record is unreadable. It accepts a malformed
-// copy that can be repaired from the other one. secret may be nil.
+// Secret that can be repaired from the annotation. secret may be nil.
 func Check(cluster, controlPlane metav1.Object, secret *corev1.Secret) error {
-	annotated, annotationErr := Format().Read(controlPlane)
-	stored, secretErr := ReadStored(secret)
-	err := errors.Join(annotationErr, secretErr)
-	for _, found := range []Record{annotated, stored} {
-		if found.Describes(cluster) && found.Initialized() {
-			return record.IgnoreMalformed(err)
-		}
+	annotated, err := Format().Read(controlPlane)
+	if err != nil {
+		return err
+	}
+	_, err = ReadStored(secret)
+	if annotated.Describes(cluster) && annotated.Initialized() && !errors.Is(err, record.ErrNewer) {
+		return nil
 	}
 	return err
 }

@@ -15,7 +15,6 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
-	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -41,15 +40,14 @@ func TestReconcile_ReportsNewerRecords(t *testing.T) {
 	}
 }
 
-func TestReconcile_RepairsMalformedRecords(t *testing.T) {
+func TestReconcile_RepairsMalformedConfigRecord(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).settled()
-	for _, key := range []string{identity.Annotation, clusterconfig.Record.Key} {
-		stored := f.controlPlane.Annotations[key]
-		f.change(func(c *controlplanev1.K0sControlPlane) { c.Annotations[key] = "{" })
-		f.steps(40) // Longer than the maintenance interval.
-		assert.Equal(t, stored, f.controlPlane.Annotations[key])
-	}
+	key := clusterconfig.Record.Key
+	stored := f.controlPlane.Annotations[key]
+	f.change(func(c *controlplanev1.K0sControlPlane) { c.Annotations[key] = "{" })
+	f.steps(40) // Longer than the maintenance interval.
+	assert.Equal(t, stored, f.controlPlane.Annotations[key])
 }
 
 // staleSecret returns an outdated copy of one Secret.
