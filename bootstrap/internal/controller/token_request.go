@@ -198,7 +198,7 @@ func (r *TokenRequestReconciler) repairMetadata(ctx context.Context, s requestSc
 	moved := metav1.HasAnnotation(s.Request.ObjectMeta, contract.DeleteForMoveAnnotation)
 	if s.Cluster.Value == nil || !s.Cluster.Value.DeletionTimestamp.IsZero() || moved || s.Deleting() ||
 		s.CheckRecords() != nil {
-		return nil
+		return nil //nolint:nilerr // The Ready condition reports an unreadable record.
 	}
 	// A paused request also needs its finalizer, or deleting the request would leave the token valid.
 	if issuance := s.Issuance(); issuance.ID != "" {

@@ -92,8 +92,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, err
 	case annotations.IsPaused(cluster, machine) || !machine.Status.NodeRef.IsDefined(): // A move discards the status.
 		return ctrl.Result{RequeueAfter: idleInterval}, nil
-	case updateFormat.Check(machine) != nil: // The UpdateMachine hook reports the error.
-		return ctrl.Result{RequeueAfter: idleInterval}, nil
+	case updateFormat.Check(machine) != nil:
+		return ctrl.Result{RequeueAfter: idleInterval}, nil //nolint:nilerr // The UpdateMachine hook reports it.
 	case !isActive(machine):
 		return ctrl.Result{}, r.forget(ctx, cluster, machine)
 	case progress.Phase == done && !progress.Diverged:

@@ -58,8 +58,8 @@ var generation = regexp.MustCompile(`(?m)^(  Generation: +)(\d+)$`)
 
 // These patterns match a list of conditions and a single condition in kubectl describe output.
 var (
-	conditions = regexp.MustCompile(`(?ms)(?:^ +Last Transition Time:.*?^ +Type: +\w+$\n?)+`)
-	condition  = regexp.MustCompile(`(?ms)^ +Last Transition Time:.*?^ +Type: +(\w+)$`)
+	conditionList = regexp.MustCompile(`(?ms)(?:^ +Last Transition Time:.*?^ +Type: +\w+$\n?)+`)
+	condition     = regexp.MustCompile(`(?ms)^ +Last Transition Time:.*?^ +Type: +(\w+)$`)
 )
 
 // sortConditions sorts conditions by type. Their original order depends on which was written first.
@@ -74,7 +74,7 @@ func sortConditions(list string) string {
 // NormalizeDescribe normalizes the kubectl describe output of one object. The generation varies between runs, so it is
 // replaced with 2, as is every observed generation that equals it. Stale observed generations are left unchanged.
 func NormalizeDescribe(text string) string {
-	text = conditions.ReplaceAllStringFunc(Normalize(text), sortConditions)
+	text = conditionList.ReplaceAllStringFunc(Normalize(text), sortConditions)
 	found := generation.FindStringSubmatch(text)
 	if found == nil {
 		return text
