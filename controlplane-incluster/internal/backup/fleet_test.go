@@ -142,8 +142,8 @@ func (f *fleet) runJob(c *simulatedCluster) {
 	}
 	c.Pods = []corev1.Pod{{Spec: c.Job.Spec.Template.Spec}}
 	pod := &c.Pods[0]
-	report := func(name string, state corev1.ContainerState) {
-		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{Name: name, State: state})
+	report := func(name string, now corev1.ContainerState) {
+		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{Name: name, State: now})
 	}
 	exit := func(name, message string) {
 		report(name, corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Message: message}})

@@ -96,6 +96,8 @@ func startProblem(job *batchv1.Job, warning string) string {
 
 // deleteLingeringJobs deletes the Jobs that never finish because of an injected container. A successful Job is deleted
 // once its result is recorded, and a failed one when it is due for a retry.
+//
+//nolint:revive // recorded is an observation, not a mode.
 func deleteLingeringJobs(s *state.State, p *plan.Plan, condition string, pods []corev1.Pod, recorded bool) {
 	for _, pod := range pods {
 		if jobs.Lingers(pod) &&

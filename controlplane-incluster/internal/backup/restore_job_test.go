@@ -62,7 +62,10 @@ const withSidecar = `containerStatuses: [{name: a-proxy, state: {running: {}}}, 
 func TestPlanRestore_CompletesWithSidecar(t *testing.T) {
 	t.Parallel()
 	assert.Empty(t, restoreActions(withRestorePod(t, fmt.Sprintf(withSidecar, "running: {}"))))
-	assert.Empty(t, restoreActions(withRestorePod(t, `containerStatuses: [{name: a, state: {terminated: {exitCode: 0}}}]`)))
+	assert.Empty(
+		t,
+		restoreActions(withRestorePod(t, `containerStatuses: [{name: a, state: {terminated: {exitCode: 0}}}]`)),
+	)
 	s := withRestorePod(t, fmt.Sprintf(withSidecar, "terminated: {exitCode: 0}"))
 	volume := &s.Etcd.Members[0].Volume
 	assert.Equal(t, volume.Annotations(state.VolumeSurvivor), onlyAction[plan.PatchMetadata](t, s).SetAnnotations)

@@ -70,9 +70,9 @@ func snapshotDir(job *batchv1.Job) string {
 }
 
 // listingPod returns the pod of a check that found the given snapshots.
-func listingPod(job *batchv1.Job, stored []string) *corev1.Pod {
-	listed := make([]string, 0, len(stored))
-	for _, name := range stored {
+func listingPod(job *batchv1.Job, names []string) *corev1.Pod {
+	listed := make([]string, 0, len(names))
+	for _, name := range names {
 		listed = append(listed, `{"f":"`+path.Base(name)+`","s":1}`)
 	}
 	pod := verifiedPod(job, "")
@@ -257,12 +257,12 @@ func TestBackedUp_FollowsLocation(t *testing.T) {
 	f.expect(controlplanev1.LocationUnavailableReason, "does not exist")
 	f.createLocation()
 	f.expect(controlplanev1.WaitingReason, "check")
-	stored := f.stored
+	names := f.stored
 	f.stored = nil
 	f.runJobs()
-	f.expect(controlplanev1.SnapshotMissingReason, stored[0])
+	f.expect(controlplanev1.SnapshotMissingReason, names[0])
 	assert.Empty(t, f.controlPlane.Status.Backup.LastVerified.Name)
-	f.stored = stored
+	f.stored = names
 	f.step(time.Hour)
 	f.runJobs()
 	f.expect(controlplanev1.SnapshotVerifiedReason, "")

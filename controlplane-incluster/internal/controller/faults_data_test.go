@@ -161,12 +161,12 @@ func (l *ledger) write(ctx context.Context, sites []site) error {
 }
 
 func (l *ledger) runJobs(ctx context.Context, at site) error {
-	jobs := &batchv1.JobList{}
-	if err := at.List(ctx, jobs); err != nil {
+	list := &batchv1.JobList{}
+	if err := at.List(ctx, list); err != nil {
 		return err
 	}
-	for i := range jobs.Items {
-		job, run := &jobs.Items[i], l.restore
+	for i := range list.Items {
+		job, run := &list.Items[i], l.restore
 		if job.Labels[contract.RoleLabel] == string(desired.RoleBackup) {
 			run = l.backUp
 		}

@@ -89,6 +89,7 @@ func TestPolicies_AllowCreationUpgradeBackupAndRestore(t *testing.T) {
 		"Requirements":     "requirements pod-security.kubernetes.io/enforce=baseline",
 	} {
 		start := func(t *testing.T, override func(*controlplanev1.K0smotronControlPlane)) *fixture {
+			t.Helper()
 			t.Parallel()
 			f := newFixture(t, override)
 			if f.enforce(labels); strings.Contains(labels, "requirements") {

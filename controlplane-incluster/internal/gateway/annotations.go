@@ -32,6 +32,8 @@ var otherController = regexp.MustCompile(`nginx|traefik`)
 
 // checkAnnotations rejects source filters that would leave the API server open. Unless allowUnsafe is set, it returns
 // [patches.ErrRestricted] for annotations that can affect more than their own route.
+//
+//nolint:revive // allowUnsafe is the value of a manager flag.
 func checkAnnotations(spec controlplanev1.IngressSpec, allowUnsafe bool) error {
 	for _, key := range slices.Sorted(maps.Keys(spec.Annotations)) {
 		if cause := ignoredBecause(spec, key); cause != "" && sourceFilter.MatchString(path.Base(key)) {

@@ -111,5 +111,5 @@ func configureAPIServer(file string) error {
 	if err != nil {
 		return fmt.Errorf("editing the k0s configuration: %w", err)
 	}
-	return os.WriteFile(file, text, modeFile)
+	return os.WriteFile(file, text, modeFile) //nolint:gosec // The path is a flag that the manager sets.
 }

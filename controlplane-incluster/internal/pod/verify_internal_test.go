@@ -36,7 +36,11 @@ type slowKV struct {
 	calls int
 }
 
-func (s *slowKV) Delete(ctx context.Context, key string, options ...clientv3.OpOption) (*clientv3.DeleteResponse, error) {
+func (s *slowKV) Delete(
+	ctx context.Context,
+	key string,
+	options ...clientv3.OpOption,
+) (*clientv3.DeleteResponse, error) {
 	if s.calls++; s.calls == 1 {
 		return nil, rpctypes.ErrTimeout
 	}

@@ -37,7 +37,7 @@ type etcdProbe struct {
 
 // run queries the members until one returns the member list. If none responds, it returns the previous report without
 // the member list, which is only valid while a quorum confirms it. Changed addresses discard the previous report.
-func (p *etcdProbe) run(ctx context.Context, client *http.Client, addresses []string) etcd.Report {
+func (p *etcdProbe) run(ctx context.Context, sidecars *http.Client, addresses []string) etcd.Report {
 	if !slices.Equal(addresses, p.addresses) {
 		*p = etcdProbe{addresses: addresses}
 	}
@@ -51,7 +51,7 @@ func (p *etcdProbe) run(ctx context.Context, client *http.Client, addresses []st
 	p.report.Members, p.report.Newest = nil, ""
 	newest := uint64(0)
 	for _, address := range addresses {
-		report, err := getReport(ctx, client, "http://"+address)
+		report, err := getReport(ctx, sidecars, "http://"+address)
 		if err != nil {
 			continue
 		}
@@ -85,12 +85,12 @@ func podClient(dial etcdclient.Dialer) *http.Client {
 	}
 }
 
-func getReport(ctx context.Context, client *http.Client, url string) (etcd.Report, error) {
+func getReport(ctx context.Context, sidecars *http.Client, url string) (etcd.Report, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
 		return etcd.Report{}, err
 	}
-	response, err := client.Do(request)
+	response, err := sidecars.Do(request)
 	if err != nil {
 		return etcd.Report{}, err
 	}

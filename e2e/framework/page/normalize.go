@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
 // Cluster is the cluster name used in the lab, which pages show as "demo". It has the same length, to preserve column
@@ -29,7 +27,6 @@ var replacements = []struct {
 		regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`),
 		"00000000-0000-4000-8000-000000000000",
 	},
-	{regexp.MustCompile(`"[0-9a-f]{16}"`), `"0000000000000000"`},
 	{regexp.MustCompile(`\b[0-9a-f]{64}\b`), strings.Repeat("0", 64)},
 	{regexp.MustCompile(`\b[0-9a-f]{16}\b`), strings.Repeat("0", 16)},
 	{regexp.MustCompile(`\b[0-9a-f]{8}(/|","storage)`), "00000000${1}"}, // The Cluster's hash in annotation values.

@@ -62,7 +62,7 @@ func (b Builder) Backup(backup Backup) *batchv1.Job {
 	pod.SecurityContext.FSGroup = new(int64(rootGroup))
 	// Redirect the API server's configured etcd host to the restored copy in this pod.
 	pod.HostAliases = append(pod.HostAliases, corev1.HostAlias{IP: "127.0.0.1", Hostnames: []string{b.Names.EtcdHost()}})
-	all := append(b.K0s.Spec.DeepCopy().InitContainers, b.backupSteps(backup)...)
+	all := slices.Concat(b.K0s.Spec.DeepCopy().InitContainers, b.backupSteps(backup))
 	pod.InitContainers, pod.Containers = slices.Clip(all[:len(all)-1]), all[len(all)-1:]
 	isolateClaims(pod)
 	b.placeBackup(pod, backup.K0sOnOneNode)
