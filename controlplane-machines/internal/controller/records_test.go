@@ -52,7 +52,7 @@ func TestReconcile_RepairsMalformedConfigRecord(t *testing.T) {
 
 // staleSecret returns an outdated copy of one Secret.
 type staleSecret struct {
-	client.Client
+	client.Reader
 
 	secret *corev1.Secret
 }
@@ -67,7 +67,7 @@ func (c staleSecret) Get(
 		c.secret.DeepCopyInto(secret)
 		return nil
 	}
-	return c.Client.Get(ctx, key, into, options...)
+	return c.Reader.Get(ctx, key, into, options...)
 }
 
 func TestReconcile_DoesNotRenewKubeconfigTwiceWithStaleCache(t *testing.T) {
