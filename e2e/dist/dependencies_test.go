@@ -17,10 +17,10 @@ func TestOnlyBucketBinaryLinksCloudSDKs(t *testing.T) {
 	t.Parallel()
 	const module = "github.com/k0smotron/k0smotron/"
 	sdk := regexp.MustCompile(` (gocloud\.dev|cloud\.google\.com|google\.golang\.org/api|github\.com/(aws|Azure))/`)
+	const prefix = "github.com/k0smotron/k0smotron/"
 	list := exec.CommandContext(t.Context(), "go", "list", "-f",
 		`{{if eq .Name "main"}}{{.ImportPath}} {{join .Deps " "}}{{end}}`,
-		"./bootstrap/...", "./controlplane-incluster/...", "./controlplane-machines/...")
-	list.Dir = "../.."
+		prefix+"bootstrap/...", prefix+"controlplane-incluster/...", prefix+"controlplane-machines/...")
 	output, err := list.CombinedOutput()
 	require.NoError(t, err, string(output))
 	var linked []string

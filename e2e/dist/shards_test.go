@@ -20,7 +20,7 @@ func TestHelm_AddsShards(t *testing.T) {
 	p := dist.Providers()[slices.IndexFunc(dist.Providers(), func(p dist.Provider) bool {
 		return p.Product == monitoring.Hosted
 	})]
-	rendered, message, err := helm(t, "template", "release", chartArchive(t, p, render(t, "../..", p)),
+	rendered, message, err := helm(t, "template", "release", chartArchive(t, p, render(t, repository, p)),
 		"--set", "shards={a,b},replicas=2,extraArgs={--v=4},priorityClassName=high")
 	require.NoError(t, err, message)
 	objects, err := dist.Parse(rendered)

@@ -70,7 +70,7 @@ func (f *fixture) admit(template corev1.PodTemplateSpec) (*corev1.Pod, error) {
 
 // followGuide applies the example in the guide, and creates a LimitRange that it satisfies.
 func (f *fixture) followGuide() {
-	_, example, _ := strings.Cut(f.read("../../../docs/restricted-clusters.md"), "```yaml\n")
+	_, example, _ := strings.Cut(f.read("../../testdata/docs/restricted-clusters.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
 	f.change(func(c *controlplanev1.K0smotronControlPlane) {
 		require.NoError(f.t, yaml.UnmarshalStrict([]byte(example), c))
