@@ -97,7 +97,7 @@ func TestEvents_EtcdMemberReplacement(t *testing.T) {
 	f.step(10 * time.Minute)
 	f.settleMembers(members, 3)
 	expect("PodDisruptionBudgetUpdated: .*3 of 3", "EtcdMemberRemoved: .*has been down.*tiger-etcd-1-0",
-		"Scaled: .*tiger-etcd-1 to 0", "PodDisruptionBudgetUpdated: .*2 of 2",
+		"PodDisruptionBudgetUpdated: .*2 of 2", "Scaled: .*tiger-etcd-1 to 0",
 		"EtcdMemberAdded: .*tiger-etcd-3-0", "StatefulSetCreated: .*tiger-etcd-3",
 		"PersistentVolumeClaimDeleted: .*data-tiger-etcd-1-0: .*removed from etcd", "StatefulSetDeleted: .*tiger-etcd-1",
 		"PodDisruptionBudgetUpdated: .*2 of 3.*not ready$", "EtcdMemberPromoted: .*tiger-etcd-3-0",

@@ -156,7 +156,8 @@ func (e managedEtcd) currentImage() string {
 // forceRollout reports whether spec.rollout.after applies to etcd. The canary records the request, because RolloutDue
 // becomes false as soon as k0s has its new revision.
 func (e managedEtcd) forceRollout() bool {
-	recorded := e.Etcd.Canary != nil && stored.Rollout.Get(e.Etcd.Canary).Forced
+	recorded := e.Etcd.Canary != nil && stored.Rollout.Get(e.Etcd.Canary).Forced ||
+		e.AnyMember(func(m *state.Member) bool { return m.Enabled() && stored.Rollout.Get(m.StatefulSet).Forced })
 	return e.RolloutDue() || (recorded || e.partiallyForced()) && !e.ControlPlane.Spec.Rollout.After.IsZero()
 }
 

@@ -294,6 +294,7 @@ func (e Etcd) KeepTemplate(live, set *appsv1.StatefulSet) error {
 		return fmt.Errorf("decoding the etcd pod template: %w", err)
 	}
 	set.Spec.Template = withExistingCluster(template, next.InitialCluster)
+	next.Forced = e.ForceRollout && !sameRendering(live, set)
 	next.InputsHash, next.Template = kept.InputsHash, kept.Template
 	next.ServedImage = cmp.Or(e.CurrentImage, etcdImage(template))
 	stored.Rollout.Set(set, next)

@@ -37,7 +37,7 @@ type RolloutRecord struct {
 	KnownGood string `json:"knownGood,omitempty"`
 	// InitialCluster is etcd's member list at the time when the member joined.
 	InitialCluster string `json:"initialCluster,omitempty"`
-	// Forced marks an etcd canary that was created for spec.rollout.after.
+	// Forced marks an etcd canary that was created for spec.rollout.after, or a member that still awaits that rollout.
 	Forced bool `json:"forced,omitempty"`
 	// Template is the rendered etcd pod template, without server defaults and the settings of individual members.
 	Template json.RawMessage `json:"template,omitempty"`
