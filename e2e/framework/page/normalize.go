@@ -30,7 +30,7 @@ var replacements = []struct {
 	{regexp.MustCompile(`\b[0-9a-f]{64}\b`), strings.Repeat("0", 64)},
 	{regexp.MustCompile(`\b[0-9a-f]{16}\b`), strings.Repeat("0", 16)},
 	{regexp.MustCompile(`\b[0-9a-f]{8}(/|","storage)`), "00000000${1}"}, // The Cluster's hash in annotation values.
-	{regexp.MustCompile(`(?m)\b[0-9a-f]+\.\.\.$`), `0...`},              // kubectl truncates long annotations.
+	{regexp.MustCompile(`(?m)\b[0-9a-f][0-9a-f-]*\.\.\.$`), `0...`},     // kubectl truncates long annotations.
 	{regexp.MustCompile(`\b10\.211\.0\.2\d\d\b`), "10.211.0.200"},
 	{regexp.MustCompile(`\b10\.211\.0\.1[56]\d\b`), "10.211.0.150"},
 	{regexp.MustCompile(`\b10\.211\.0\.[2-9]\d\b`), "10.211.0.20"},
