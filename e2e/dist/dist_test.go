@@ -5,6 +5,7 @@ package dist_test
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"maps"
 	"os"
 	"path/filepath"
@@ -190,7 +191,7 @@ func TestChart_OutputIsReproducible(t *testing.T) {
 	assert.Equal(t, a, b)
 }
 
-// evaluate renders a chart as Helm does, with the three functions that our templates use.
+// evaluate renders a chart as Helm does, with the functions that our templates use.
 // TestHelm_MatchesKustomize runs the same comparison with Helm itself.
 func evaluate(t *testing.T, chart dist.Chart, namespace string, values map[string]any) []*unstructured.Unstructured {
 	t.Helper()
@@ -221,6 +222,10 @@ func helmFunctions() template.FuncMap {
 		"toYaml": func(value any) (string, error) {
 			text, err := yaml.Marshal(value)
 			return strings.TrimSuffix(string(text), "\n"), err
+		},
+		"toJson": func(value any) (string, error) {
+			text, err := json.Marshal(value)
+			return string(text), err
 		},
 		"nindent": func(indent int, text string) string {
 			return "\n" + strings.Repeat(" ", indent) + strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", indent))

@@ -41,6 +41,7 @@ var wrongValues = []wrongValue{
 	{"storage", `{"etcd": {"replicas": 2}}`, "spec.storage.etcd.replicas"},
 	{"storage", `{"etcd": {"resources": {"requests": {"memory": "1Ti"}}}}`, "Insufficient memory"},
 	{"backup", `{"claimName": "nowhere", "schedule": "every day"}`, "spec.backup.schedule"},
+	{"jobs", `{"tolerations": [{"key": "a", "operator": "Exists", "value": "b"}]}`, "value must be empty"},
 	{"restoreFrom", `{"claimName": "nowhere", "snapshot": "nowhere.db"}`, ""}, // Ignored after initialization.
 	{"k0sConfig", `{"spec": {"api": {"extraArgs": {"no-such-flag": "1"}}}}`, "no-such-flag"},
 	{"k0sConfig", `{"spec": {"api": {"extraArgs": {"audit-policy-file": "/nowhere"}}}}`, "/nowhere"},
