@@ -56,6 +56,8 @@ func (r *Reconciler) reconcileClusterConfig(ctx context.Context, o *observation)
 	r.memories.set(o.ControlPlane, memory)
 }
 
+//
+//nolint:revive // checkDrift is an input of the decision.
 func (r *Reconciler) syncClusterConfig(ctx context.Context, o *observation, checkDrift bool) error {
 	access := clusterconfig.Access{
 		Client: o.connection.Live, FieldOwner: r.FieldOwner,

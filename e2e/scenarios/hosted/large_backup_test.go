@@ -165,7 +165,11 @@ func storeUnconvertibleObject(t *testing.T, cluster framework.Cluster) {
 
 func createWithRetry(t *testing.T, to client.Client, object client.Object) {
 	t.Helper()
-	framework.Eventually(t, 5*time.Minute, func() error { return client.IgnoreAlreadyExists(to.Create(t.Context(), object)) })
+	framework.Eventually(
+		t,
+		5*time.Minute,
+		func() error { return client.IgnoreAlreadyExists(to.Create(t.Context(), object)) },
+	)
 }
 
 func secretOf(number, size int) *corev1.Secret {
