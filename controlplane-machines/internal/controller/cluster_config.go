@@ -56,6 +56,7 @@ func (r *Reconciler) reconcileClusterConfig(ctx context.Context, o *observation)
 	r.memories.set(o.ControlPlane, memory)
 }
 
+// syncClusterConfig applies the cluster-wide configuration if necessary.
 //
 //nolint:revive // checkDrift is an input of the decision.
 func (r *Reconciler) syncClusterConfig(ctx context.Context, o *observation, checkDrift bool) error {
