@@ -48,7 +48,7 @@ var built struct {
 func sidecarBinary(t *testing.T) string {
 	t.Helper()
 	// Reading the directory makes Go's test cache depend on the sidecar's source.
-	_, err := os.ReadDir(filepath.Join(repository, "controlplane-incluster", "internal", "sidecar"))
+	_, err := os.ReadDir(filepath.Join(repository, "controlplane-incluster", "internal", "pod", "sidecar"))
 	require.NoError(t, err)
 	built.once.Do(func() {
 		// Several tests share the binary, so store it next to the test binary, which go test cleans up.
