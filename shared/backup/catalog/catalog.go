@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/k0smotron/k0smotron/shared/backup/schedule"
+	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -60,6 +61,9 @@ type Entry struct {
 	// Result is a reason of the Verified condition. Failure is the cause of a failed backup.
 	Result  string `json:"result"`
 	Failure string `json:"failure,omitempty"`
+	// Label and Finished are only set for a backup that an operation waited for.
+	Label    snapshots.Label `json:"label,omitzero"`
+	Finished metav1.Time     `json:"finished,omitzero"`
 }
 
 // Verified reports whether the snapshot passed a test restore and was intact at the last check.
@@ -73,6 +77,8 @@ type Run struct {
 	Backup    string      `json:"backup,omitempty"`
 	Scheduled bool        `json:"scheduled,omitempty"`
 	Started   metav1.Time `json:"started"`
+	// Label becomes part of the name of the snapshot.
+	Label snapshots.Label `json:"label,omitzero"`
 	// Deadline is when the run fails unless it has finished.
 	Deadline metav1.Time `json:"deadline"`
 	// Claim is the name of the claim that the Job mounts, if only one node can mount it.

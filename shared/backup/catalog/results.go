@@ -50,9 +50,27 @@ type Restore struct {
 	Snapshot string `json:"snapshot"`
 	// UID is the object that was accepted. A recreated object does not continue the restore.
 	UID types.UID `json:"uid,omitempty"`
-	// Result is a reason of the Restored condition. Cause explains why the restore was skipped.
+	// Result is a reason of the Restored condition. Cause explains the result or the progress.
 	Result string `json:"result"`
 	Cause  string `json:"cause,omitempty"`
+	// Confirmations is the number of confirmations that the cluster has used, up to and including this request.
+	Confirmations int64 `json:"confirmations,omitempty"`
+	// Undo is the snapshot of the data that a rollback replaced.
+	Undo string `json:"undo,omitempty"`
+	// Progress is the zero value once no step remains.
+	Progress Progress `json:"progress,omitzero"`
+}
+
+// Progress is the state of an unfinished request. The provider defines its phases.
+type Progress struct {
+	Phase string `json:"phase"`
+	// Since is the start of the phase in Unix seconds.
+	Since int64 `json:"since"`
+	// Minor is the Kubernetes minor version that must start on the restored data.
+	Minor int `json:"minor,omitempty"`
+	// Source and Target are the objects that store the replaced and the restored data.
+	Source types.UID `json:"source,omitempty"`
+	Target types.UID `json:"target,omitempty"`
 }
 
 // Active reports whether the request was accepted and has not finished.
@@ -60,7 +78,7 @@ func (r Restore) Active() bool { return r.Result == RestoringReason }
 
 // Skipped returns the record of a request that must never run.
 func (r Restore) Skipped(cause string) Restore {
-	r.Result, r.Cause = SkippedReason, cause
+	r.Result, r.Cause, r.Progress = SkippedReason, cause, Progress{}
 	return r
 }
 
@@ -92,8 +110,17 @@ func (r Restores) Find(object metav1.Object, snapshot string) (Restore, bool) {
 	return all[i], true
 }
 
+// Confirmations returns the number of confirmations that the cluster has used.
+func (r Restores) Confirmations() (used int64) {
+	for _, restore := range r {
+		used = max(used, restore.Confirmations)
+	}
+	return used
+}
+
 // With returns a copy in which restore is the newest entry.
 func (r Restores) With(restore Restore) Restores {
+	restore.Confirmations = max(restore.Confirmations, r.Confirmations()) // The count must outlive dropped records.
 	others := slices.DeleteFunc(slices.Clone(r), restore.sameRequest)
 	return append(others[max(0, len(others)+1-maxRestores):], restore)
 }

@@ -101,7 +101,7 @@ func (c *Catalog) recordBackup(snapshot snapshots.Info, result, failure string) 
 	}
 	c.dropGenerated(NoSnapshotReason, SnapshotNotVerifiedReason)
 	c.put(Entry{
-		Name: c.Run.Backup, Generated: c.Run.Scheduled, Destination: c.Destination, Time: c.Run.Started,
+		Name: c.Run.Backup, Generated: c.Run.Generated(), Destination: c.Destination, Time: c.Run.Started,
 		Snapshot: snapshot.Name, Size: snapshot.Size, Result: result, Failure: failure,
 	})
 }
