@@ -148,6 +148,7 @@ linters:
             - sigs.k8s.io/cluster-api/api/core/v1beta2$
             - sigs.k8s.io/controller-runtime/pkg/scheme$
             - github.com/k0smotron/k0smotron/bootstrap/api
+            - github.com/k0smotron/k0smotron/shared/backup/api$
         pure-has-no-io:
           files:
             - "**/internal/desired/**"
@@ -167,7 +168,8 @@ linters:
             - "**/internal/patches/*.go"
             - "**/internal/datastore/**"
             - "**/internal/backup/**"
-            - "**/shared/backup/{catalog,queue,schedule}/**"
+            - "**/shared/backup/{catalog,queue,runs,schedule,steps}/**"
+            - "**/shared/podstatus/**"
             - "**/internal/etcd/**"
             - "**/shared/identity/*.go"
             - "**/shared/k0sconfig/**"

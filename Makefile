@@ -107,7 +107,7 @@ bench-%:
 generate: manifests chart api-reference monitoring ## Generate code, CRDs, roles, webhooks, charts, references and alerts.
 
 .PHONY: manifests
-manifests: $(addprefix manifests-,$(PROVIDERS)) ## Generate deep copies, CRDs, roles and webhook configurations.
+manifests: $(addprefix manifests-,shared $(PROVIDERS)) ## Generate deep copies, CRDs, roles and webhook configurations.
 
 manifests-%:
 	@$(STEP) "generate $*" .github/tools/generate-module $*

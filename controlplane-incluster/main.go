@@ -13,7 +13,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/app"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/termination"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/manager"
 )
 
@@ -23,7 +23,7 @@ func main() {
 		err = app.Main(ctrl.SetupSignalHandler(), os.Args[1:])
 	}
 	if err != nil {
-		termination.Report(err)
+		command.Report(err)
 		os.Exit(pod.ExitCode(err))
 	}
 }

@@ -75,6 +75,7 @@ func TestReference_CoversEvents(t *testing.T) {
 	t.Parallel()
 	const page = "docs/reference/events.md"
 	assertDocumented(t, page, constants(t, "bootstrap/internal", "^event[A-Z]")...)
+	assertDocumented(t, page, constants(t, "shared/backup", "^event[A-Z]")...)
 	assertDocumented(t, page, constants(t, "shared/identity", "^event[A-Z]")...)
 	assertDocumented(t, page, constants(t, "controlplane-machines/internal", "^event[A-Z]")...)
 	assertDocumented(t, page, constants(t, "controlplane-incluster/internal/plan/events.go", ".")...)

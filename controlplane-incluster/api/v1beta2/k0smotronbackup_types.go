@@ -2,7 +2,11 @@
 
 package v1beta2
 
-import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	backupv1 "github.com/k0smotron/k0smotron/shared/backup/api"
+)
 
 // K0smotronBackupSpec identifies the cluster to back up.
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="spec is immutable; create a K0smotronBackup with another name"
@@ -13,27 +17,6 @@ type K0smotronBackupSpec struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`
 	ClusterName string `json:"clusterName,omitempty"`
-}
-
-// K0smotronBackupStatus is the result of a backup.
-// +kubebuilder:validation:MinProperties=1
-type K0smotronBackupStatus struct {
-	// conditions contains the condition Verified.
-	// +optional
-	// +listType=map
-	// +listMapKey=type
-	// +kubebuilder:validation:MaxItems=32
-	Conditions []metav1.Condition `json:"conditions,omitempty"`
-
-	// location is the name of the PersistentVolumeClaim or the URL of the bucket that received the snapshot.
-	// +optional
-	// +kubebuilder:validation:MinLength=1
-	// +kubebuilder:validation:MaxLength=1024
-	Location string `json:"location,omitempty"`
-
-	// snapshot describes the snapshot once it is stored.
-	// +optional
-	Snapshot SnapshotStatus `json:"snapshot,omitempty,omitzero"`
 }
 
 // K0smotronBackup is one etcd snapshot of a hosted control plane. Create one to request a snapshot; the provider creates
@@ -66,8 +49,14 @@ type K0smotronBackup struct {
 
 	// status is the result.
 	// +optional
-	Status K0smotronBackupStatus `json:"status,omitempty,omitzero"`
+	Status backupv1.RequestStatus `json:"status,omitempty,omitzero"`
 }
+
+// ClusterName returns the name of the Cluster to back up.
+func (b *K0smotronBackup) ClusterName() string { return b.Spec.ClusterName }
+
+// RequestStatus returns the status for modification.
+func (b *K0smotronBackup) RequestStatus() *backupv1.RequestStatus { return &b.Status }
 
 // GetConditions returns the conditions, for the condition helpers of Cluster API.
 func (b *K0smotronBackup) GetConditions() []metav1.Condition { return b.Status.Conditions }

@@ -7,6 +7,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	backupv1 "github.com/k0smotron/k0smotron/shared/backup/api"
 )
 
 // ControlPlaneFinalizer keeps the K0smotronControlPlane of a deleted Cluster until all Machines are deleted,
@@ -149,7 +151,7 @@ type K0smotronControlPlaneStatus struct {
 
 	// backup reports the most recent etcd snapshots.
 	// +optional
-	Backup BackupStatus `json:"backup,omitempty,omitzero"`
+	Backup backupv1.BackupStatus `json:"backup,omitempty,omitzero"`
 
 	// shard is the --watch-filter of the manager that reconciles this control plane. It is empty for the default manager.
 	// +optional

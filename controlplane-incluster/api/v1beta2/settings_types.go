@@ -7,6 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	backupv1 "github.com/k0smotron/k0smotron/shared/backup/api"
 )
 
 // ServiceType is the type of the Service that exposes the control plane.
@@ -122,11 +124,11 @@ type ControlPlaneSettings struct {
 
 	// backup configures etcd snapshots. Each snapshot is verified with a test restore. Requires storage.type etcd.
 	// +optional
-	Backup BackupSpec `json:"backup,omitempty,omitzero"`
+	Backup backupv1.BackupSpec `json:"backup,omitempty,omitzero"`
 
 	// jobs configures the resources, placement and metadata of backup, check and restore pods. Changing it causes no rollout.
 	// +optional
-	Jobs JobsSpec `json:"jobs,omitempty,omitzero"`
+	Jobs backupv1.JobsSpec `json:"jobs,omitempty,omitzero"`
 
 	// k0sConfig is a k0s ClusterConfig (apiVersion k0s.k0sproject.io/v1beta1). The provider fills in addresses, ports,
 	// storage and the Cluster's network ranges, and rejects values that conflict with them. Changes to node-local fields

@@ -9,18 +9,13 @@ import (
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/termination"
 	"github.com/k0smotron/k0smotron/shared/backup/bucket"
+	"github.com/k0smotron/k0smotron/shared/command"
 )
 
 func main() {
-	err := instance.CheckNamespace(os.Getenv)
-	if err == nil {
-		err = bucket.Run(ctrl.SetupSignalHandler(), os.Args[1:])
-	}
-	if err != nil {
-		termination.Report(err)
+	if err := bucket.Run(ctrl.SetupSignalHandler(), os.Args[1:]); err != nil {
+		command.Report(err)
 		os.Exit(1)
 	}
 }

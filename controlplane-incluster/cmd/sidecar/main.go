@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/termination"
+	"github.com/k0smotron/k0smotron/shared/command"
 )
 
 func main() {
@@ -19,7 +19,7 @@ func main() {
 	err := sidecar.Run(ctx, os.Args[1:])
 	stop()
 	if err != nil {
-		termination.Report(err)
+		command.Report(err)
 		os.Exit(1)
 	}
 }

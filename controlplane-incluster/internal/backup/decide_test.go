@@ -4,6 +4,8 @@ package backup_test
 
 import (
 	"bytes"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
@@ -21,6 +24,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
+	"github.com/k0smotron/k0smotron/shared/backup/runs"
 	"github.com/k0smotron/k0smotron/shared/backup/schedule"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 )
@@ -29,8 +33,8 @@ import (
 func scheduledJob(t *testing.T, s *states.Snapshot) *batchv1.Job {
 	t.Helper()
 	s.SetSpec("backup: {claimName: snapshots, schedule: '@daily'}")
-	decision, err := backup.Decide(&state.Backups{
-		Now: s.Now, Names: s.Names(), Hosted: s.State, Claim: &corev1.PersistentVolumeClaim{},
+	decision, err := runs.Decide(&runs.State{
+		Now: s.Now, Cluster: s.ClusterKey(), ControlPlane: backup.ControlPlane(s.State), Claim: &corev1.PersistentVolumeClaim{},
 		Stored: catalog.Catalog{Schedule: schedule.New("@daily", s.ClusterKey(), s.Now.Add(-24*time.Hour))},
 	}, queue.New(1))
 	require.NoError(t, err)
@@ -74,7 +78,7 @@ func TestReportBackup_NamesCauseOfWait(t *testing.T) {
 		s := states.Available(t, "backup: {claimName: snapshots}")
 		change(s)
 		object := &controlplanev1.K0smotronBackup{ObjectMeta: metav1.ObjectMeta{Name: "first"}}
-		backup.ReportBackup(object, &state.Backups{Hosted: s.State}, catalog.Catalog{})
+		runs.ReportBackup(object, &runs.State{ControlPlane: backup.ControlPlane(s.State)}, catalog.Catalog{})
 		assert.Contains(t, object.Status.Conditions[0].Message, cause)
 	}
 }
@@ -87,8 +91,8 @@ func TestDecide_CheckOmitsRestrictedPatches(t *testing.T) {
 	)
 	for _, allowed := range []bool{false, true} {
 		s.Provider.AllowUnsafePatches = allowed
-		decision, err := backup.Decide(
-			&state.Backups{Now: s.Now, Names: s.Names(), Hosted: s.State, Claim: &corev1.PersistentVolumeClaim{}}, queue.New(1))
+		decision, err := runs.Decide(
+			&runs.State{Now: s.Now, Cluster: s.ClusterKey(), ControlPlane: backup.ControlPlane(s.State), Claim: &corev1.PersistentVolumeClaim{}}, queue.New(1))
 		require.NoError(t, err)
 		assert.Equal(t, allowed, decision.CreateJob.Spec.Template.Spec.HostPID)
 	}
@@ -115,19 +119,19 @@ func TestDecide_OnlyStalledJobYieldsItsSlot(t *testing.T) {
 		"Rejected":      {warning: "exceeded quota", yields: true},
 		"InjectedInit":  {pods: running("agent"), yields: true},
 	} {
-		b, slots := &state.Backups{
-			Now:    s.Now,
-			Names:  s.Names(),
-			Hosted: s.State,
-			Claim:  &corev1.PersistentVolumeClaim{},
+		b, slots := &runs.State{
+			Now:          s.Now,
+			Cluster:      s.ClusterKey(),
+			ControlPlane: backup.ControlPlane(s.State),
+			Claim:        &corev1.PersistentVolumeClaim{},
 		}, queue.New(
 			1,
 		)
-		decision, err := backup.Decide(b, slots)
+		decision, err := runs.Decide(b, slots)
 		require.NoError(t, err)
 		require.NotEmpty(t, slots.Acquire(queue.Job{ID: "other"}, s.Now))
 		b.Now, b.Stored, b.Job, b.Pods, b.JobWarning = later, decision.Catalog, decision.CreateJob, tc.pods, tc.warning
-		decision, err = backup.Decide(b, slots)
+		decision, err = runs.Decide(b, slots)
 		require.NoError(t, err)
 		assert.Equal(t, tc.yields, decision.DeleteJob != nil, name)
 	}
@@ -136,9 +140,61 @@ func TestDecide_OnlyStalledJobYieldsItsSlot(t *testing.T) {
 func TestDecide_LimitsForgedDeadline(t *testing.T) {
 	t.Parallel()
 	s := states.Available(t, "backup: {claimName: snapshots}")
-	b := &state.Backups{Now: s.Now, Names: s.Names(), JobUnknown: true}
+	b := &runs.State{Now: s.Now, Cluster: s.ClusterKey(), JobUnknown: true}
 	b.Stored.Run = catalog.Run{ID: "1", Deadline: metav1.NewTime(s.Now.AddDate(1, 0, 0))}
-	decision, err := backup.Decide(b, queue.New(1))
+	decision, err := runs.Decide(b, queue.New(1))
 	require.NoError(t, err)
 	assert.WithinDuration(t, s.Now.Add(time.Hour), decision.Slot.Deadline, 5*time.Minute)
+}
+
+func TestDecide_RolloutRestartsOnlyStuckBackup(t *testing.T) {
+	t.Parallel()
+	s := states.Available(t, "backup: {claimName: snapshots}")
+	b := &runs.State{Now: s.Now, ControlPlane: backup.ControlPlane(s.State), Claim: &corev1.PersistentVolumeClaim{}}
+	b.Objects = []runs.Object{&controlplanev1.K0smotronBackup{ObjectMeta: metav1.ObjectMeta{Name: "first"}}}
+	started, err := runs.Decide(b, queue.New(1))
+	require.NoError(t, err)
+	s.SetSpec("controlPlaneFlags: [--debug]")
+	s.Advance()
+	s.K0s.Pods = nil
+	b.Stored, b.Job, b.ControlPlane = started.Catalog, started.CreateJob, backup.ControlPlane(s.State)
+	require.NotEqual(t, b.Stored.Run.Revision, b.ControlPlane.Revision)
+	for problem, restarts := range map[string]bool{"": false, "the Secret of the revision was deleted": true} {
+		b.Pods = []corev1.Pod{{Status: corev1.PodStatus{Message: problem}}}
+		decision, err := runs.Decide(b, queue.New(1))
+		require.NoError(t, err)
+		assert.Equal(t, restarts, decision.DeleteJob != nil, problem)
+	}
+}
+
+func TestDecide_HangingJobYieldsOnlyAdditionalSlot(t *testing.T) {
+	t.Parallel()
+	s := states.Available(t, "backup: {claimName: snapshots}")
+	for name, tc := range map[string]struct {
+		running, waiting string
+		age              time.Duration
+		yields           bool
+	}{
+		"Starving":      {"a b c", "d", 15 * time.Minute, true},
+		"Recent":        {"a b c", "d", 14 * time.Minute, false},
+		"OnlySlot":      {"b b c", "d", 50 * time.Minute, false},
+		"WaiterHasSlot": {"a b c", "b", 50 * time.Minute, false},
+	} {
+		slots := queue.New(4)
+		b := &runs.State{Now: s.Now, ControlPlane: backup.ControlPlane(s.State), Claim: &corev1.PersistentVolumeClaim{}}
+		b.Cluster.Namespace = "a"
+		b.Objects = []runs.Object{&controlplanev1.K0smotronBackup{ObjectMeta: metav1.ObjectMeta{Name: "first"}}}
+		decision, err := runs.Decide(b, slots)
+		require.NoError(t, err)
+		for i, namespace := range strings.Fields(tc.running) {
+			key := types.NamespacedName{Namespace: namespace, Name: strconv.Itoa(i)}
+			slots.Update(queue.Job{Cluster: key, Deadline: s.Now.Add(time.Hour)}, s.Now)
+		}
+		require.NotEmpty(t, slots.Acquire(queue.Job{Cluster: types.NamespacedName{Namespace: tc.waiting}}, s.Now))
+		b.Now, b.Stored, b.Job = s.Now.Add(tc.age), decision.Catalog, decision.CreateJob
+		decision, err = runs.Decide(b, slots)
+		require.NoError(t, err)
+		assert.Equal(t, tc.yields, decision.DeleteJob != nil, name)
+		assert.True(t, decision.Catalog.Pending(b.Objects[0]), "the backup must run again")
+	}
 }

@@ -17,13 +17,12 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
+	"github.com/k0smotron/k0smotron/shared/backup/runs"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 )
 
 const (
@@ -34,7 +33,7 @@ const (
 
 // simulatedCluster is what the API server and the store contain for one cluster.
 type simulatedCluster struct {
-	state.Backups
+	runs.State
 
 	// The pods of an unschedulable cluster never start, and those of a hanging cluster never finish.
 	unschedulable, hanging bool
@@ -62,8 +61,8 @@ func newFleet(t *testing.T) *fleet {
 	s := states.Available(t, "backup: {claimName: snapshots, schedule: '0 13 * * *', checkIntervalSeconds: 14400}")
 	f := &fleet{t: t, now: s.Now, random: rand.New(rand.NewPCG(1, 2))}
 	for i := range fleetSize {
-		c := &simulatedCluster{Backups: state.Backups{Hosted: s.State, Claim: &corev1.PersistentVolumeClaim{}}}
-		c.Names = desired.Names{Namespace: fmt.Sprint("team-", min(i/10, 10)), Cluster: fmt.Sprint("cluster-", i)}
+		c := &simulatedCluster{State: runs.State{ControlPlane: backup.ControlPlane(s.State), Claim: &corev1.PersistentVolumeClaim{}}}
+		c.Cluster = types.NamespacedName{Namespace: fmt.Sprint("team-", min(i/10, 10)), Name: fmt.Sprint("cluster-", i)}
 		c.Claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteMany}
 		if i < 10 {
 			c.Claim.Spec.AccessModes[0] = corev1.ReadWriteOnce
@@ -78,9 +77,9 @@ func (f *fleet) restart() {
 	f.slots = queue.New(queue.DefaultLimit)
 	byKey, started := map[types.NamespacedName]*simulatedCluster{}, []queue.Job{}
 	for _, c := range f.clusters {
-		byKey[c.ClusterKey()], c.reconcileAt = c, time.Time{}
+		byKey[c.Cluster], c.reconcileAt = c, time.Time{}
 		if run := c.Stored.Unfinished(); run.ID != "" {
-			started = append(started, c.Stored.Slot(c.ClusterKey(), run))
+			started = append(started, c.Stored.Slot(c.Cluster, run))
 		}
 	}
 	f.slots.OnOffer(func(key types.NamespacedName) { byKey[key].reconcileAt = time.Time{} })
@@ -99,7 +98,7 @@ func (f *fleet) step() {
 
 func (f *fleet) reconcile(c *simulatedCluster) {
 	c.Now = f.now
-	decision, err := backup.Decide(&c.Backups, f.slots)
+	decision, err := runs.Decide(&c.State, f.slots)
 	require.NoError(f.t, err)
 	c.reconcileAt = f.now.Add(decision.RequeueAfter)
 	c.Stored, err = catalog.Read(&corev1.Secret{Data: decision.Catalog.Data()})
@@ -127,7 +126,7 @@ func (f *fleet) checkLimits() {
 		// The Job controller stops a Job at its deadline, even while the manager is down.
 		if c.Job != nil && f.now.Unix() < c.Job.CreationTimestamp.Unix()+*c.Job.Spec.ActiveDeadlineSeconds {
 			total++
-			byNamespace[c.Names.Namespace]++
+			byNamespace[c.Cluster.Namespace]++
 		}
 	}
 	f.peak = max(f.peak, total)
@@ -161,7 +160,7 @@ func (f *fleet) runJob(c *simulatedCluster) {
 		file := snapshots.Name(f.now, 7)
 		c.stored = append(c.stored, snapshots.Listed{File: file})
 		exit(
-			jobs.ContainerSnapshot,
+			steps.ContainerSnapshot,
 			snapshots.InfoFormat().Encode(snapshots.Info{Name: c.Stored.Destination.Dir + "/" + file}),
 		)
 		exit(name, "")
@@ -182,6 +181,7 @@ func TestFleet_BacksUpEveryClusterWithinLimit(t *testing.T) {
 		"AllOverdue":           {2 * time.Hour, func(int, *simulatedCluster) {}},
 		"Failures":             {2 * time.Hour, func(i int, c *simulatedCluster) { c.failures = i % 3 }},
 		"HangingTenant":        {2 * time.Hour, func(i int, c *simulatedCluster) { c.hanging = i >= 100 }},
+		"FourHangingTenants":   {2 * time.Hour, func(i int, c *simulatedCluster) { c.hanging = i >= 70 }},
 		"UnschedulableTenants": {2 * time.Hour, func(i int, c *simulatedCluster) { c.unschedulable = i >= 20 || i == 0 }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -201,7 +201,7 @@ func TestFleet_BacksUpEveryClusterWithinLimit(t *testing.T) {
 				f.step()
 			}
 			for _, c := range f.clusters {
-				assert.LessOrEqual(t, len(c.stored), 1, c.Names.Cluster)
+				assert.LessOrEqual(t, len(c.stored), 1, c.Cluster.Name)
 			}
 			assert.Equal(t, queue.DefaultLimit, f.peak)
 			t.Log("The last backup finished at", f.now.Format(time.TimeOnly))

@@ -3,20 +3,18 @@
 package backup
 
 import (
-	"cmp"
 	"slices"
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
-	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 const (
@@ -67,42 +65,15 @@ func quotaOf(claim *corev1.PersistentVolumeClaim) int64 {
 	return etcd.Quota(*claim.Spec.Resources.Requests.Storage())
 }
 
-// podProblem is [state.PodProblem] for the pod of a Job.
-func podProblem(pod *corev1.Pod) string {
-	if pod.Status.Reason == "Evicted" {
-		return "was evicted: " + state.Excerpt(pod.Status.Message) + "; check spec.jobs.resources"
-	}
-	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		for _, exit := range []*corev1.ContainerStateTerminated{status.State.Terminated, status.LastTerminationState.Terminated} {
-			if exit != nil && exit.Reason == "OOMKilled" {
-				return "container " + status.Name + " ran out of memory; raise spec.jobs.resources.limits.memory"
-			}
-		}
-	}
-	return cmp.Or(state.PodProblem(jobs.OnlySteps(pod)), state.PodProblem(pod))
-}
-
-// startProblem explains why a Job, which may be nil, has no pod, or returns "". warning is from the Job's Events.
-func startProblem(job *batchv1.Job, warning string) string {
-	switch {
-	case job == nil:
-	case ptr.Deref(job.Spec.Suspend, false):
-		return "Job " + job.Name + " is suspended; resume or delete it"
-	case warning != "":
-		return limits.Line("Job " + job.Name + " cannot create its pod: " + warning)
-	}
-	return ""
-}
-
 // deleteLingeringJobs deletes the Jobs that never finish because of an injected container. A successful Job is deleted
 // once its result is recorded, and a failed one when it is due for a retry.
 //
 //nolint:revive // recorded is an observation, not a mode.
 func deleteLingeringJobs(s *state.State, p *plan.Plan, condition string, pods []corev1.Pod, recorded bool) {
 	for _, pod := range pods {
-		if jobs.Lingers(pod) &&
-			(recorded || !jobs.Succeeded(pod) && s.Now.Sub(jobs.Exit(&pod).FinishedAt.Time) >= jobs.RetryDelay) {
-			p.Delete(condition, jobOf(&pod), "an injected container keeps its pod running")
+		if steps.Lingers(pod) &&
+			(recorded || !steps.Succeeded(pod) && s.Now.Sub(steps.Exit(&pod).FinishedAt.Time) >= steps.RetryDelay) {
+			p.Delete(condition, steps.JobOf(&pod), "an injected container keeps its pod running")
 		}
 	}
 }
@@ -110,7 +81,7 @@ func deleteLingeringJobs(s *state.State, p *plan.Plan, condition string, pods []
 // retryDue reports whether a Job, which may be nil, failed at least RetryDelay ago. Its TTL is not sufficient, because an
 // admission controller may have raised it.
 func retryDue(s *state.State, job *batchv1.Job) bool {
-	return jobFailed(job) && slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
-		return c.Type == batchv1.JobFailed && s.Now.Sub(c.LastTransitionTime.Time) >= jobs.RetryDelay
+	return steps.Failed(job) && slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return c.Type == batchv1.JobFailed && s.Now.Sub(c.LastTransitionTime.Time) >= steps.RetryDelay
 	})
 }

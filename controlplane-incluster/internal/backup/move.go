@@ -12,11 +12,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
@@ -35,10 +35,10 @@ func planMove(s *state.State, p *plan.Plan) {
 	p.Requeue(time.Minute) // Jobs are not watched.
 	job := backupJob(s, moveJobID(s), p.Deployment.Spec.Template, p.EtcdStatefulSets[0].Spec.Template)
 	stored.Inputs.Set(job, stored.InputsRecord{SettingsHash: settingsHash(s)})
-	job.Spec.TTLSecondsAfterFinished = new(int32(jobs.RetryDelay.Seconds())) // A failed Job is recreated after it expires.
+	job.Spec.TTLSecondsAfterFinished = new(int32(steps.RetryDelay.Seconds())) // A failed Job is recreated after it expires.
 	for _, a := range slices.Backward(attempts(s)) {
-		if a.verified {
-			unblockMove(s, p, a.snapshot.Name)
+		if a.Verified {
+			unblockMove(s, p, a.Snapshot.Name)
 			return
 		}
 	}

@@ -10,12 +10,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -137,7 +137,7 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 		p.Add(etcdHealthy, plan.PatchMetadata{
 			Object: s.ControlPlane, SetAnnotations: map[string]string{controlplanev1.RecoverFromAnnotation: name},
 		})
-	case job != nil && job.Status.Succeeded > 0 || slices.ContainsFunc(r.pods(s), jobs.Succeeded):
+	case job != nil && job.Status.Succeeded > 0 || slices.ContainsFunc(r.pods(s), steps.Succeeded):
 		next := state.VolumeSurvivor
 		if s.IsNew() {
 			next = state.VolumeActive
@@ -157,7 +157,7 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 		p.Delete(etcdHealthy, job, settingsChanged)
 	case retryDue(s, job):
 		p.Delete(etcdHealthy, job, retrying)
-	case slices.ContainsFunc(restorePods(s, r.Target), jobs.Active):
+	case slices.ContainsFunc(restorePods(s, r.Target), steps.Active):
 		r.deleteOtherJobs(s, p)
 	case job == nil && !othersRunning && bucketSecretsProblem(s) == "":
 		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: r.job(s, spec)})
@@ -184,7 +184,7 @@ func deleteCanceledTarget(s *state.State, p *plan.Plan, m *state.Member) {
 	cause := "the restore of snapshot " + m.Volume.Snapshot + " was canceled"
 	// A pending pod and a deleted claim would wait for each other forever.
 	for _, pod := range restorePods(s, m) {
-		p.Delete(etcdHealthy, jobOf(&pod), cause)
+		p.Delete(etcdHealthy, steps.JobOf(&pod), cause)
 	}
 	if s.Annotation(controlplanev1.RecoverFromAnnotation) == s.Names().EtcdMember(m.Ordinal) {
 		p.Add(etcdHealthy, plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: controlplanev1.RecoverFromAnnotation})

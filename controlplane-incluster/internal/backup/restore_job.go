@@ -17,6 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
@@ -51,14 +52,14 @@ func (r *Restore) inputs(s *state.State) string {
 func (r *Restore) pods(s *state.State) []corev1.Pod {
 	return slices.DeleteFunc(
 		restorePods(s, r.Target),
-		func(pod corev1.Pod) bool { return jobOf(&pod).Name != r.JobName(s) },
+		func(pod corev1.Pod) bool { return steps.JobOf(&pod).Name != r.JobName(s) },
 	)
 }
 
 // deleteOtherJobs stops the Jobs for a previous location, because only one pod may write to the volume.
 func (r *Restore) deleteOtherJobs(s *state.State, p *plan.Plan) {
 	for _, pod := range restorePods(s, r.Target) {
-		if job := jobOf(&pod); job.Name != r.JobName(s) && pod.DeletionTimestamp.IsZero() {
+		if job := steps.JobOf(&pod); job.Name != r.JobName(s) && pod.DeletionTimestamp.IsZero() {
 			p.Delete(etcdHealthy, job, "the location of the snapshot changed")
 		}
 	}
@@ -68,14 +69,14 @@ func (r *Restore) deleteOtherJobs(s *state.State, p *plan.Plan) {
 func (r *Restore) Condition(s *state.State) conditions.Result {
 	job, problem := s.Backup.RestoreJob, r.problem(s)
 	failedWithSidecar := slices.ContainsFunc(r.pods(s), func(pod corev1.Pod) bool {
-		return jobs.Lingers(pod) && !jobs.Succeeded(pod)
+		return steps.Lingers(pod) && !steps.Succeeded(pod)
 	})
 	message := "Cannot restore snapshot " + r.From.Snapshot + ": "
 	switch {
 	case bucketSecretsProblem(s) != "":
 		message += bucketSecretsProblem(s)
-	case jobFailed(job) || failedWithSidecar:
-		message += cmp.Or(problem, "the restore Job failed or did not finish within "+jobs.RestoreTimeout.String()) +
+	case steps.Failed(job) || failedWithSidecar:
+		message += cmp.Or(problem, "the restore Job failed or did not finish within "+steps.RestoreTimeout.String()) +
 			"; specify another snapshot, or wait for the automatic retry"
 	case problem != "":
 		message = "Restoring snapshot " + r.From.Snapshot + ": " + problem
@@ -88,11 +89,11 @@ func (r *Restore) Condition(s *state.State) conditions.Result {
 // problem explains why the Job is not making progress, or returns "".
 func (r *Restore) problem(s *state.State) string {
 	const sizeField = "spec.storage.etcd.persistence.size"
-	if problem := startProblem(s.Backup.RestoreJob, s.Backup.JobWarning); problem != "" {
+	if problem := steps.StartProblem(s.Backup.RestoreJob, s.Backup.JobWarning); problem != "" {
 		return problem
 	}
 	for _, pod := range slices.Backward(restorePods(s, r.Target)) {
-		problem := podProblem(&pod)
+		problem := steps.PodProblem(&pod)
 		if strings.Contains(problem, "no space left on device") {
 			problem += "; raise " + sizeField
 		}

@@ -14,11 +14,11 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 )
 
 func restoreActions(s *state.State) []plan.Action {
@@ -78,7 +78,7 @@ func TestPlanRestore_RetriesFailureWithSidecar(t *testing.T) {
 	s := withRestorePod(t, fmt.Sprintf(withSidecar, "terminated: {exitCode: 1, message: wrong cluster}"))
 	assert.Empty(t, restoreActions(s))
 	assert.Regexp(t, "^Cannot restore .*wrong cluster", backup.ActiveRestore(s).Condition(s).Message)
-	s.Now = s.Now.Add(jobs.RetryDelay)
+	s.Now = s.Now.Add(steps.RetryDelay)
 	onlyAction[plan.Delete](t, s)
 }
 
@@ -135,6 +135,6 @@ func TestPlanRestore_RetriesFailedJobThatOutlivesItsTTL(t *testing.T) {
 		{Type: batchv1.JobFailed, Status: corev1.ConditionTrue, LastTransitionTime: metav1.NewTime(s.Now)},
 	}
 	assert.Empty(t, restoreActions(s))
-	s.Now = s.Now.Add(jobs.RetryDelay)
+	s.Now = s.Now.Add(steps.RetryDelay)
 	onlyAction[plan.Delete](t, s)
 }

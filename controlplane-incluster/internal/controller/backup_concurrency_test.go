@@ -12,9 +12,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
@@ -55,7 +55,7 @@ func TestBackup_YieldsClaimToRestoreOfAnotherCluster(t *testing.T) {
 	restore.Labels[batchv1.JobNameLabel] = "lion-restore"
 	env.Create(t, restore)
 	f.reconcileBackups()
-	f.step(jobs.BackupTimeout)
+	f.step(steps.BackupTimeout)
 	f.expect(controlplanev1.ScheduleMissedReason, "restore Job lion-restore needs PersistentVolumeClaim snapshots")
 	assert.Empty(t, f.jobs())
 	env.ChangeStatus(t, restore, func() { restore.Status.Phase = corev1.PodSucceeded })

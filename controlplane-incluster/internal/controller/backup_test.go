@@ -22,12 +22,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/record"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -49,7 +49,7 @@ func newBackup(namespace, name string) *controlplanev1.K0smotronBackup {
 func bucketSecret(namespace string) *corev1.Secret {
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "backups"},
-		Data:       map[string][]byte{jobs.KeyEncryption: []byte("key")},
+		Data:       map[string][]byte{steps.KeyEncryption: []byte("key")},
 	}
 }
 
@@ -61,7 +61,7 @@ func isCheck(job *batchv1.Job) bool {
 func snapshotDir(job *batchv1.Job) string {
 	for _, container := range job.Spec.Template.Spec.InitContainers {
 		for _, arg := range container.Args {
-			if dir, found := strings.CutPrefix(arg, "--dir="); found && container.Name == jobs.ContainerSnapshot {
+			if dir, found := strings.CutPrefix(arg, "--dir="); found && container.Name == steps.ContainerSnapshot {
 				return dir
 			}
 		}
@@ -281,7 +281,7 @@ func TestBackedUp_FollowsEncryptionKey(t *testing.T) {
 	t.Parallel()
 	f := newBackupFixture(t, inBucket)
 	secret := get(f.fixture, "backups", &corev1.Secret{})
-	env.Change(t, secret, func() { secret.Data[jobs.KeyEncryption] = []byte("another") })
+	env.Change(t, secret, func() { secret.Data[steps.KeyEncryption] = []byte("another") })
 	f.expect(controlplanev1.WaitingReason, "check")
 	pod := listingPod(&f.jobs()[0], f.stored)
 	exit := pod.Status.ContainerStatuses[0].State.Terminated
@@ -348,7 +348,7 @@ func TestBackup_ReportsStuckJob(t *testing.T) {
 	}
 	f.startPod(pod)
 	f.expect(controlplanev1.NoSnapshotReason, "2 keys")
-	f.step(jobs.BackupTimeout)
+	f.step(steps.BackupTimeout)
 	f.runJobs()
 	f.expect(controlplanev1.SnapshotNotVerifiedReason, "tiger/2.db was taken but could not be verified")
 	assert.Equal(t, []string{f.controlPlane.Status.Backup.LastVerified.Name}, f.stored)
@@ -358,7 +358,7 @@ func TestBackup_ReportsStuckJob(t *testing.T) {
 func TestBackup_RetriesDeletionOfAbortedJob(t *testing.T) {
 	t.Parallel()
 	for name, abort := range map[string]func(*backupFixture){
-		"TimedOut": func(f *backupFixture) { f.step(jobs.BackupTimeout) },
+		"TimedOut": func(f *backupFixture) { f.step(steps.BackupTimeout) },
 		"RetentionRaised": func(f *backupFixture) {
 			f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.Keep = 30 })
 		},

@@ -16,11 +16,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/host"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
@@ -209,7 +209,7 @@ func verifiedPod(job *batchv1.Job, snapshot string) *corev1.Pod {
 		Annotations: job.Spec.Template.Annotations,
 	}, Spec: *job.Spec.Template.Spec.DeepCopy()}
 	pod.Labels[batchv1.JobNameLabel] = job.Name
-	for _, name := range []string{jobs.ContainerSnapshot, jobs.ContainerUpload, jobs.ContainerVerify, jobs.ContainerMarkVerified} {
+	for _, name := range []string{steps.ContainerSnapshot, steps.ContainerUpload, steps.ContainerVerify, steps.ContainerMarkVerified} {
 		pod.Status.InitContainerStatuses = append(pod.Status.InitContainerStatuses, corev1.ContainerStatus{
 			Name: name, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
 				Message: `{"v":1,"name":"` + snapshot + `","size":1}`, FinishedAt: metav1.NewTime(testenv.Now),

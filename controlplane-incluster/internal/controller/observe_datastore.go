@@ -25,6 +25,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
+	"github.com/k0smotron/k0smotron/shared/backup/runner"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -214,7 +215,7 @@ func (r *Reconciler) readRecord(ctx context.Context, s *state.State) {
 
 // readCatalog reads the record of backups. A paused control plane also needs it, to report missed backups.
 func (r *Reconciler) readCatalog(ctx context.Context, s *state.State) error {
-	secret, err := findCatalog(ctx, r.Client, s.Names())
+	secret, err := runner.FindCatalog(ctx, r.Client, s.ClusterKey())
 	s.Backup.Catalog, s.Backup.CatalogErr = catalog.Read(secret)
 	return err
 }

@@ -19,8 +19,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
@@ -179,7 +179,7 @@ func (f *fixture) checkRestore() {
 	require.Zero(f.t, *f.etcdSet().Spec.Replicas)
 	pod := verifiedPod(&f.jobs()[0], "")
 	pod.Status = corev1.PodStatus{Phase: corev1.PodRunning, ContainerStatuses: []corev1.ContainerStatus{
-		{Name: jobs.ContainerInstall, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}},
+		{Name: steps.ContainerInstall, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}}},
 	}}
 	(&backupFixture{fixture: f}).startPod(pod)
 	f.reconcile()

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,10 +17,11 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
-	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/backup/runner"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
+	"github.com/k0smotron/k0smotron/shared/podstatus"
 )
 
 const (
@@ -51,7 +51,7 @@ func (r *Reconciler) diagnoseStuckPods(ctx context.Context, s *state.State) {
 	for _, m := range s.Etcd.Members {
 		if set := m.StatefulSet; set != nil && set.Status.ObservedGeneration > 0 && set.Status.Replicas == 0 {
 			poll(s, stuckAfter)
-			s.Etcd.PodWarning = cmp.Or(r.warning(ctx, set), s.Etcd.PodWarning)
+			s.Etcd.PodWarning = cmp.Or(runner.Warning(ctx, r.Live, set), s.Etcd.PodWarning)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func (r *Reconciler) jobWarning(ctx context.Context, s *state.State, job *batchv
 		s.Now.Sub(job.CreationTimestamp.Time) < stuckAfter {
 		return ""
 	}
-	return r.warning(ctx, job)
+	return runner.Warning(ctx, r.Live, job)
 }
 
 // diagnose explains why a pod is waiting for its volumes, or why k0s is waiting for a component. It returns "" otherwise.
@@ -75,12 +75,12 @@ func (r *Reconciler) diagnose(ctx context.Context, s *state.State, pod *corev1.P
 		poll(s, max(stuckAfter, elapsed/2)) // Back off for pods that have been stuck for a long time.
 		return elapsed >= stuckAfter
 	}
-	if problem := jobs.InitProblem(pod, s.Now); problem != "" || !jobs.Active(*pod) {
+	if problem := steps.InitProblem(pod, s.Now); problem != "" || !steps.Active(*pod) {
 		return problem
 	}
-	sandbox := state.PodCondition(pod, corev1.PodReadyToStartContainers)
+	sandbox := podstatus.Condition(pod, corev1.PodReadyToStartContainers)
 	if sandbox.Status == corev1.ConditionFalse && pod.DeletionTimestamp.IsZero() && stuck(sandbox.LastTransitionTime) {
-		return r.warning(ctx, pod)
+		return runner.Warning(ctx, r.Live, pod)
 	}
 	for _, c := range pod.Status.ContainerStatuses {
 		starting := c.Name == desired.ContainerK0s && c.State.Running != nil && !ptr.Deref(c.Started, true)
@@ -91,25 +91,6 @@ func (r *Reconciler) diagnose(ctx context.Context, s *state.State, pod *corev1.P
 		}
 	}
 	return ""
-}
-
-// warning returns the message of a pod's most frequent warning Event, which is more stable than the latest one. For a
-// workload it returns the latest, because the user may have satisfied the policy that rejected the earlier pods.
-func (r *Reconciler) warning(ctx context.Context, object client.Object) string {
-	const maxEvents = 20 // A namespace user can create any number of large Events.
-	warnings := &corev1.EventList{}
-	err := r.Live.List(ctx, warnings, client.InNamespace(object.GetNamespace()), client.Limit(maxEvents),
-		client.MatchingFields{"involvedObject.uid": string(object.GetUID()), "type": corev1.EventTypeWarning})
-	if err != nil || len(warnings.Items) == 0 {
-		return ""
-	}
-	return conditions.Stable(slices.MaxFunc(warnings.Items, func(a, b corev1.Event) int {
-		frequency, age := cmp.Compare(a.Count, b.Count), a.LastTimestamp.Compare(b.LastTimestamp.Time)
-		if _, isPod := object.(*corev1.Pod); isPod {
-			return cmp.Or(frequency, age)
-		}
-		return cmp.Or(age, frequency)
-	}).Message)
 }
 
 // lastComponentFailure extracts the last output of a component that exited from the k0s log. k0s restarts such a
@@ -133,7 +114,7 @@ func lastComponentFailure(log string) string {
 			failure = component + " keeps exiting: " + cmp.Or(lastOutput[component], "see the logs of the k0s container")
 		}
 	}
-	return state.Excerpt(failure)
+	return podstatus.Excerpt(failure)
 }
 
 // PodLogs reads logs through the management cluster's API server.

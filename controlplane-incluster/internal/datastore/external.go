@@ -15,9 +15,9 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/podstatus"
 )
 
 // externalEtcd stores the data in an etcd that the user operates. Several clusters can share it: each has its own client
@@ -59,7 +59,7 @@ func (e externalEtcd) Health(p *plan.Plan) conditions.Result {
 		for _, c := range pod.Status.InitContainerStatuses {
 			exit := c.State.Terminated
 			if c.Name == desired.ContainerClaimPrefix && exit != nil && exit.ExitCode == 0 && exit.Message != "" {
-				return conditions.True(controlplanev1.NotIsolatedReason, state.Excerpt(exit.Message))
+				return conditions.True(controlplanev1.NotIsolatedReason, podstatus.Excerpt(exit.Message))
 			}
 		}
 	}

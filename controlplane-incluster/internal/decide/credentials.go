@@ -14,6 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/podstatus"
 )
 
 // planCredentials copies the current content of the user's Secrets to all revisions that may still start a pod. After
@@ -52,7 +53,7 @@ func testingCredentials(s *state.State, p *plan.Plan, fromSpec rendering) bool {
 	})
 	updated, _ := s.K0s.PodsByRevision(p.Deployment)
 	unschedulable := slices.ContainsFunc(updated, func(pod corev1.Pod) bool {
-		return state.PodCondition(&pod, corev1.PodScheduled).Status == corev1.ConditionFalse
+		return podstatus.Condition(&pod, corev1.PodScheduled).Status == corev1.ConditionFalse
 	})
 	rejected := s.K0s.Deployment != nil && slices.ContainsFunc(s.K0s.Deployment.Status.Conditions,
 		func(c appsv1.DeploymentCondition) bool { return c.Type == appsv1.DeploymentReplicaFailure })

@@ -13,9 +13,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -139,7 +139,7 @@ func TestCopy_PodsOnlyStartInTheirNamespace(t *testing.T) {
 	s := states.Available(t, "")
 	for _, pod := range []corev1.PodSpec{podSpec(s), s.Member(0).StatefulSet.Spec.Template.Spec} {
 		startIn := func(namespace string) error {
-			return instance.CheckNamespace(func(name string) string {
+			return command.CheckNamespace(func(name string) string {
 				variables := pod.InitContainers[0].Env
 				variable := variables[slices.IndexFunc(variables, func(v corev1.EnvVar) bool { return v.Name == name })]
 				return cmp.Or(variable.Value, namespace)

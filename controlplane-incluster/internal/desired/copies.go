@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -21,12 +22,12 @@ func bindToNamespace(names Names, pod *corev1.PodSpec) {
 	first := slices.IndexFunc(containers, func(c corev1.Container) bool {
 		return len(c.Command) > 0 && slices.Contains([]string{"/manager", "/sidecar", "/bucket"}, c.Command[0])
 	})
-	if first < 0 || isSet(containers[first].Env, instance.EnvNamespaceHash) {
+	if first < 0 || isSet(containers[first].Env, command.EnvNamespaceHash) {
 		return
 	}
 	containers[first].Env = append(slices.Clone(containers[first].Env),
-		envFromField(instance.EnvNamespace, "metadata.namespace"),
-		corev1.EnvVar{Name: instance.EnvNamespaceHash, Value: instance.Hash(names.Namespace)})
+		envFromField(command.EnvNamespace, "metadata.namespace"),
+		corev1.EnvVar{Name: command.EnvNamespaceHash, Value: command.NamespaceHash(names.Namespace)})
 	copy(pod.Containers, containers[copy(pod.InitContainers, containers):])
 }
 
@@ -34,7 +35,7 @@ func bindToNamespace(names Names, pod *corev1.PodSpec) {
 func BoundToOtherNamespace(names Names, pod corev1.PodSpec) bool {
 	return slices.ContainsFunc(slices.Concat(pod.InitContainers, pod.Containers), func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Env, func(variable corev1.EnvVar) bool {
-			return variable.Name == instance.EnvNamespaceHash && variable.Value != instance.Hash(names.Namespace)
+			return variable.Name == command.EnvNamespaceHash && variable.Value != command.NamespaceHash(names.Namespace)
 		})
 	})
 }

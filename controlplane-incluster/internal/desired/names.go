@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/backup/runs"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -98,7 +99,7 @@ func (n Names) Backup() string { return n.name(RoleBackup, deploymentNameLimit) 
 func (n Names) BackupJob(id string) string { return n.Backup() + "-" + shortHash([]byte(id)) }
 
 // BackupCatalog is the name of the Secret that tracks the cluster's backups.
-func (n Names) BackupCatalog() string { return n.Cluster + "-backup-catalog" }
+func (n Names) BackupCatalog() string { return runs.CatalogName(n.Cluster) }
 
 // AllSnapshots is the directory for the snapshots of every Cluster that has had this namespace and name.
 func (n Names) AllSnapshots() string { return n.Namespace + "/" + n.Cluster }

@@ -7,24 +7,13 @@ package instance
 import (
 	"crypto/sha256"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
-// Environment variables of the first init container of each pod.
-const (
-	// EnvNamespace is the pod's namespace, set by the kubelet.
-	EnvNamespace = "POD_NAMESPACE"
-	// EnvPodUID is the pod's UID, set by the kubelet.
-	EnvPodUID = "POD_UID"
-	// EnvNamespaceHash is the [Hash] of the namespace for which the pod was rendered. Tools that copy objects may replace
-	// the name of the namespace, but not its hash.
-	EnvNamespaceHash = "K0SMOTRON_NAMESPACE_HASH"
-)
+// EnvPodUID is the environment variable with the UID of the pod, set by the kubelet.
+const EnvPodUID = "POD_UID"
 
 const (
 	podSANSuffix = ".pod.k0smotron.invalid"
@@ -44,16 +33,6 @@ const (
 
 // Hash returns 16 hexadecimal digits that identify text.
 func Hash(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
-
-// CheckNamespace returns an error if the pod was copied from another namespace. Its configuration would then refer to
-// the datastore and the snapshots of the original.
-func CheckNamespace(getenv func(string) string) error {
-	if rendered := getenv(EnvNamespaceHash); rendered != "" && rendered != Hash(getenv(EnvNamespace)) {
-		return errors.New("this pod was copied from another namespace and would use the data of the original cluster; see " +
-			docs.CopiedNamespace)
-	}
-	return nil
-}
 
 // PodSAN returns the name that identifies a pod in the serving certificate of its API server.
 func PodSAN(uid string) string { return uid + podSANSuffix }

@@ -34,10 +34,6 @@ const (
 	VolumeExpansionRequested  = "VolumeExpansionRequested"
 	VolumeReleased            = "VolumeReleased"
 
-	BackupVerified   = "BackupVerified"
-	BackupFailed     = "BackupFailed"
-	SnapshotExpired  = "SnapshotExpired"
-	SnapshotLost     = "SnapshotLost"
 	RestoreAccepted  = "RestoreAccepted"
 	SnapshotRestored = "SnapshotRestored"
 	RestoreSkipped   = "RestoreSkipped"

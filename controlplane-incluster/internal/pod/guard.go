@@ -21,6 +21,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
+	"github.com/k0smotron/k0smotron/shared/backup/etcdsnapshot"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/docs"
 )
@@ -32,7 +33,7 @@ var errNoData = errors.New(
 
 // ExitCode returns the process exit code for err: etcd.ExitCodeNoData if the cluster's data is missing, and 1 otherwise.
 func ExitCode(err error) int {
-	if errors.Is(err, errNoData) || errors.Is(err, errNoCluster) {
+	if errors.Is(err, errNoData) || errors.Is(err, etcdsnapshot.ErrNoCluster) {
 		return etcd.ExitCodeNoData
 	}
 	return 1
@@ -121,7 +122,7 @@ func (g *Guard) checkData(ctx context.Context) error {
 // prepareForceNewCluster strips the Raft state from a learner's database so that it can bootstrap a new cluster.
 // Otherwise --force-new-cluster would remove all voters from the member list and panic.
 func (g *Guard) prepareForceNewCluster(path string) error {
-	if err := checkCluster(path, ""); err != nil {
+	if err := etcdsnapshot.CheckCluster(path, ""); err != nil {
 		return err
 	}
 	database, err := bbolt.Open(path, modeFile, &bbolt.Options{Timeout: time.Minute})

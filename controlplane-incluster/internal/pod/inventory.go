@@ -6,17 +6,17 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/k0smotron/k0smotron/shared/backup/etcdsnapshot"
 )
 
 const (
@@ -35,21 +35,6 @@ type inventory struct {
 	// keys are sorted and have no cluster prefix. sizes contains the stored size of each key in bytes.
 	keys  []string
 	sizes map[string]int
-}
-
-// viewKeys passes the revisions of an etcd database file to read, unless the file has none.
-func viewKeys(file string, read func(*bbolt.Bucket) error) error {
-	database, err := bbolt.Open(file, modeFile, &bbolt.Options{ReadOnly: true, Timeout: time.Minute})
-	if err != nil {
-		return fmt.Errorf("opening the database: %w", err)
-	}
-	defer func() { _ = database.Close() }()
-	return database.View(func(tx *bbolt.Tx) error {
-		if keys := tx.Bucket([]byte("key")); keys != nil {
-			return read(keys)
-		}
-		return nil
-	})
 }
 
 // readInventory replays the revisions in an etcd database file.
@@ -71,7 +56,7 @@ func readInventory(file, prefix string) (inventory, error) {
 		}
 		return nil
 	}
-	err := viewKeys(file, func(keys *bbolt.Bucket) error { return keys.ForEach(replay) })
+	err := etcdsnapshot.ViewKeys(file, func(keys *bbolt.Bucket) error { return keys.ForEach(replay) })
 	found.keys = slices.Sorted(maps.Keys(found.sizes))
 	return found, err
 }

@@ -3,7 +3,6 @@
 package pod
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -14,10 +13,9 @@ import (
 
 	"github.com/spf13/pflag"
 	"go.etcd.io/bbolt"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/etcdsnapshot"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -73,14 +71,14 @@ func (r RestoredData) Install() error {
 	}
 	from := filepath.Join(r.Staging, filepath.Base(r.To))
 	database := filepath.Join(from, "member", "snap", "db")
-	if err := cmp.Or(checkCluster(database, r.Storage), viewKeys(database, r.checkSize)); err != nil {
+	if err := cmp.Or(etcdsnapshot.CheckCluster(database, r.Storage), etcdsnapshot.ViewKeys(database, r.checkSize)); err != nil {
 		return err
 	}
 	text := originFormat().Encode(origin{Snapshot: r.Snapshot})
 	if err := errors.Join(os.WriteFile(marker, []byte(text), modeFile), os.Rename(from, r.To)); err != nil {
 		return fmt.Errorf("installing the restored data: %w", err)
 	}
-	return errors.Join(os.RemoveAll(r.Staging), syncDir(filepath.Dir(r.To)))
+	return errors.Join(os.RemoveAll(r.Staging), etcdsnapshot.SyncDir(filepath.Dir(r.To)))
 }
 
 // checkSize rejects data that would exceed the quota even after defragmentation. The API server could not start.
@@ -93,42 +91,5 @@ func (r RestoredData) checkSize(keys *bbolt.Bucket) error {
 		"spec.storage.etcd.persistence.size to at least %s", size>>20, r.Quota>>20, etcd.VolumeFor(size))
 }
 
-var (
-	// errFound stops an iteration early.
-	errFound     = errors.New("found")
-	errNoCluster = errors.New("the database contains no Kubernetes cluster; choose another snapshot or member")
-)
-
-// checkCluster checks that an etcd database has a kube-system namespace with the UID storage. The scan is usually short,
-// because that namespace is one of the first keys written.
-func checkCluster(path, storage string) error {
-	namespaces := 0
-	err := viewKeys(path, func(keys *bbolt.Bucket) error {
-		return keys.ForEach(func(_, value []byte) error {
-			pair := mvccpb.KeyValue{}
-			if err := pair.Unmarshal(value); err != nil {
-				return fmt.Errorf("reading the database: %w", err)
-			}
-			// If the namespace is encrypted, the snapshots.Record provides the storage ID.
-			if !bytes.HasSuffix(pair.Key, []byte("/namespaces/kube-system")) && string(pair.Key) != snapshots.RecordKey {
-				return nil
-			}
-			if namespaces++; bytes.Contains(pair.Value, []byte(storage)) {
-				return errFound
-			}
-			return nil
-		})
-	})
-	switch {
-	case errors.Is(err, errFound):
-		return nil
-	case err != nil:
-		return err
-	case namespaces == 0:
-		return errNoCluster
-	}
-	return errors.New(
-		"the snapshot belongs to another cluster, and restoring it would stop all workloads; choose a snapshot " +
-			"of this cluster, or create a new Cluster with spec.restoreFrom",
-	)
-}
+// errFound stops an iteration early.
+var errFound = errors.New("found")

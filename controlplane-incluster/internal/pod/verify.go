@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
-	clientv3 "go.etcd.io/etcd/client/v3"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -24,6 +23,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
+	"github.com/k0smotron/k0smotron/shared/backup/etcdsnapshot"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -114,7 +114,7 @@ func (v *Verifier) waitForAPIServer(ctx context.Context) error {
 
 // localAdmin returns an admin kubeconfig for the API server in this pod. Its private key never leaves the process.
 func localAdmin(pkiDir string, port int) ([]byte, error) {
-	pair, err := readPair(pkiDir, pki.KubernetesCA)
+	pair, err := etcdsnapshot.ReadPair(pkiDir, pki.KubernetesCA)
 	if err != nil {
 		return nil, err
 	}
@@ -133,16 +133,12 @@ func (v *Verifier) compareKeyCount(ctx context.Context, info snapshots.Info) err
 		return err
 	}
 	defer func() { _ = client.Close() }()
-	found, err := count(ctx, clientv3.NewKV(client), info.Revision)
-	if err == nil && found.Keys != info.Keys {
-		err = fmt.Errorf("the snapshot has %d keys at revision %d, expected %d", found.Keys, info.Revision, info.Keys)
-	}
-	return err
+	return etcdsnapshot.CheckKeyCount(ctx, client, info)
 }
 
 // listStored reads the keys that the API server must return from the snapshot file.
 func (v *Verifier) listStored(info snapshots.Info) (err error) {
-	v.stored, err = readInventory(filepath.Join(v.Work, fileSnapshot), v.Prefix)
+	v.stored, err = readInventory(filepath.Join(v.Work, etcdsnapshot.File), v.Prefix)
 	v.stored.revision = max(v.stored.revision, info.Revision) // Compaction can remove the latest deletions.
 	if err == nil && len(v.stored.keys) == 0 {
 		return fmt.Errorf("the snapshot has no objects with the key prefix %s", v.Prefix)

@@ -22,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
 	"github.com/k0smotron/k0smotron/shared/health"
+	"github.com/k0smotron/k0smotron/shared/podstatus"
 )
 
 // maxListedWorkers is the number of Machines or MachinePools that a message names.
@@ -207,7 +208,7 @@ func rollingOut(in input) conditions.Result {
 // surgeAdvice explains how to complete a rollout whose new pod cannot share a node with an old pod, or returns "".
 func surgeAdvice(updated []corev1.Pod) string {
 	for _, pod := range updated {
-		if strings.Contains(state.PodCondition(&pod, corev1.PodScheduled).Message, "anti-affinity") &&
+		if strings.Contains(podstatus.Condition(&pod, corev1.PodScheduled).Message, "anti-affinity") &&
 			pod.Spec.NodeName == "" {
 			return " If the old pod occupies the only suitable node, add a node or see " + docs.OnePodPerNode
 		}

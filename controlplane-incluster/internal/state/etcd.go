@@ -16,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/podstatus"
 	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
@@ -61,7 +62,7 @@ func (m *Member) Ready() bool { return m.Pod != nil && PodReady(m.Pod) }
 // RestartPending reports whether the pod template has changed while Kubernetes still reports the pod as ready.
 func (m *Member) RestartPending() bool {
 	return m.StatefulSet != nil && desired.EtcdRollingOut(m.StatefulSet) &&
-		m.Pod != nil && PodCondition(m.Pod, corev1.PodReady).Status == corev1.ConditionTrue
+		m.Pod != nil && podstatus.Condition(m.Pod, corev1.PodReady).Status == corev1.ConditionTrue
 }
 
 // NotRunning reports whether the pod is missing, pending or terminating, or its etcd container is not running.
@@ -99,7 +100,7 @@ func (m *Member) LostReason() string {
 	switch {
 	case m.Volume.Deleting:
 		return "has a deleted PersistentVolumeClaim"
-	case m.Pod != nil && evictedByTaint(m.Pod):
+	case m.Pod != nil && podstatus.EvictedByTaint(m.Pod):
 		return "is on unreachable node " + m.Pod.Spec.NodeName
 	case m.dataMissing():
 		return "has lost its data"
@@ -111,7 +112,7 @@ func (m *Member) LostReason() string {
 // like an unreachable Node at first, but on a working Node the pod terminates and restarts elsewhere with its data.
 func (m *Member) EvictionTimeLeft(now time.Time) time.Duration {
 	switch {
-	case m.Pod == nil || !evictedByTaint(m.Pod) || m.Volume.Deleting:
+	case m.Pod == nil || !podstatus.EvictedByTaint(m.Pod) || m.Volume.Deleting:
 		return 0
 	case m.Pod.DeletionTimestamp == nil:
 		return evictionGracePeriod
@@ -141,7 +142,7 @@ func (m *Member) ReadinessChanged() time.Time {
 	if m.Pod == nil {
 		return time.Time{}
 	}
-	ready := PodCondition(m.Pod, corev1.PodReady)
+	ready := podstatus.Condition(m.Pod, corev1.PodReady)
 	// A terminating pod counts as not ready, but its condition still has the time at which it became ready.
 	if ready.Status == corev1.ConditionTrue && !m.Pod.DeletionTimestamp.IsZero() {
 		grace := time.Duration(ptr.Deref(m.Pod.DeletionGracePeriodSeconds, 0)) * time.Second

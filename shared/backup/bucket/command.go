@@ -19,6 +19,7 @@ import (
 	_ "golang.org/x/crypto/x509roots/fallback" // The image has no CAs.
 
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/command"
 )
 
 // commandTimeout limits a subcommand, because some cloud SDKs retry forever.
@@ -35,8 +36,8 @@ type options struct {
 	timeout   time.Duration
 }
 
-func (o *options) parse(command string, args []string) error {
-	flags := pflag.NewFlagSet(command, pflag.ContinueOnError)
+func (o *options) parse(name string, args []string) error {
+	flags := pflag.NewFlagSet(name, pflag.ContinueOnError)
 	flags.StringVar(&o.url, "url", "", "URL of the bucket.")
 	flags.StringVar(&o.credentials, "credentials", "", "Directory with one file per credential environment variable.")
 	flags.StringVar(&o.volume, "volume", "", "Local directory for snapshots.")
@@ -56,7 +57,7 @@ func Run(ctx context.Context, args []string) error {
 		return errors.New("specify a subcommand, such as " + snapshots.BucketUpload + " or " + snapshots.BucketDownload)
 	}
 	var o options
-	if err := o.parse(args[0], args[1:]); err != nil {
+	if err := errors.Join(command.CheckNamespace(os.Getenv), o.parse(args[0], args[1:])); err != nil {
 		return err
 	}
 	if err := exportCredentials(o.credentials); err != nil {

@@ -85,6 +85,8 @@ type Run struct {
 	Claim string `json:"claim,omitempty"`
 	// Inputs is a hash of the settings with which the Job started.
 	Inputs string `json:"inputs"`
+	// Revision identifies the state of the control plane from which the Job was built.
+	Revision string `json:"revision,omitempty"`
 	// Problem explains why the Job is not making progress.
 	Problem string `json:"problem,omitempty"`
 }

@@ -159,6 +159,27 @@ func (q *Queue) Delays(job Job) bool {
 	return false
 }
 
+// Starves reports whether a namespace without any slot is waiting, and the cluster's Job is the last of several in its
+// own namespace. The first Job of a namespace never has to yield, so even the slowest backups finish.
+func (q *Queue) Starves(cluster types.NamespacedName) bool {
+	q.mutex.Lock()
+	defer q.mutex.Unlock()
+	own, u := q.entries[cluster], q.usage()
+	starved, several := false, false
+	for key, e := range q.entries {
+		switch {
+		case e.waiting():
+			starved = starved || u.namespaces[key.Namespace] == 0
+		case own == nil || e == own || key.Namespace != cluster.Namespace:
+		case cmp.Or(e.expires.Compare(own.expires), cmp.Compare(key.Name, cluster.Name)) > 0:
+			return false
+		default:
+			several = true
+		}
+	}
+	return starved && several
+}
+
 func (q *Queue) start(job Job) {
 	q.entries[job.Cluster] = &entry{Job: job, expires: job.Deadline, started: true}
 }

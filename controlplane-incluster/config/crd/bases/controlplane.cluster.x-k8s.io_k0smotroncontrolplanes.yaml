@@ -1081,15 +1081,15 @@ spec:
                   schedule:
                     description: |-
                       schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
-                      taken only when requested with a K0smotronBackup. Each cluster adds a fixed offset of less than an hour and less
+                      taken only when requested with a backup object. Each cluster adds a fixed offset of less than an hour and less
                       than the interval; see status.backup.nextScheduleTime.
                     maxLength: 128
                     minLength: 1
                     type: string
                   serviceAccount:
                     description: |-
-                      serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. These
-                      pods never use spec.serviceAccount, and the two must differ. Defaults to the namespace's default ServiceAccount.
+                      serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. It must
+                      differ from spec.serviceAccount of a hosted control plane. Defaults to the namespace's default ServiceAccount.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1402,12 +1402,13 @@ spec:
                     additionalProperties:
                       type: string
                     description: |-
-                      nodeSelector replaces the node selector and node affinity that backup pods inherit from the control plane. Check and
-                      restore pods only prefer these nodes, because a restore must create its volume where etcd can run.
+                      nodeSelector selects the nodes of the pods. For a hosted control plane, it replaces the inherited node selector and
+                      node affinity of backup pods. Its check and restore pods only prefer these nodes, because a restore must create its
+                      volume where etcd can run.
                     type: object
                   podMetadata:
                     description: podMetadata contains labels and annotations to add
-                      to the pods. They take precedence over spec.podMetadata.
+                      to the pods. They take precedence over inherited ones.
                     minProperties: 1
                     properties:
                       annotations:
@@ -1431,15 +1432,15 @@ spec:
                     type: object
                   priorityClassName:
                     description: |-
-                      priorityClassName is the PriorityClass of the pods. Only restores inherit spec.priorityClassName, so backups do not
-                      preempt serving pods.
+                      priorityClassName is the PriorityClass of the pods. Only restores inherit that of a hosted control plane, so
+                      backups do not preempt serving pods.
                     maxLength: 253
                     minLength: 1
                     type: string
                   resources:
                     description: |-
-                      resources replace individual requests and limits in each of the provider's containers. A backup pod runs three of
-                      them at a time, and the other pods one. By default, a backup pod requests 512Mi of memory plus half the database size.
+                      resources replace individual requests and limits in each of the provider's containers. A backup pod runs up to
+                      three of them at a time, and the other pods one. By default, the requests of a backup pod follow the database size.
                     properties:
                       claims:
                         description: |-
@@ -1498,8 +1499,8 @@ spec:
                         type: object
                     type: object
                   tolerations:
-                    description: tolerations are added to the tolerations of the control
-                      plane.
+                    description: tolerations are added to the pods, which also inherit
+                      those of a hosted control plane.
                     items:
                       description: |-
                         The pod this Toleration is attached to tolerates any taint that matches
@@ -2280,8 +2281,8 @@ spec:
                     type: string
                   serviceAccount:
                     description: |-
-                      serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. These
-                      pods never use spec.serviceAccount, and the two must differ. Defaults to the namespace's default ServiceAccount.
+                      serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. It must
+                      differ from spec.serviceAccount of a hosted control plane. Defaults to the namespace's default ServiceAccount.
                     maxLength: 253
                     minLength: 1
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$

@@ -11,20 +11,17 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 )
 
 const (
-	volumeWork, workPath = "scratch", "/scratch"
-	volumeCertificates   = "certificates"
-
-	// defaultKeep is the default of spec.backup.keep and spec.backup.keepDays.
-	defaultKeep = 7
+	volumeCertificates = "certificates"
+	// rootGroup is the only group of the API server.
+	rootGroup = 0
 )
 
 // Backup describes one backup.
@@ -41,18 +38,6 @@ type Backup struct {
 	K0sOnOneNode bool
 }
 
-// Retention returns the retention settings with their defaults.
-func Retention(settings controlplanev1.BackupSpec) snapshots.Retention {
-	return snapshots.Retention{
-		Latest: int(cmp.Or(settings.Keep, defaultKeep)), Days: int(ptr.Deref(settings.KeepDays, defaultKeep)),
-	}
-}
-
-func (b Backup) retentionArgs() []string {
-	retention := Retention(b.Settings)
-	return []string{"--keep=" + strconv.Itoa(retention.Latest), "--keep-days=" + strconv.Itoa(retention.Days)}
-}
-
 // Backup returns a Job that takes a snapshot, starts a private etcd and API server from it, and checks that all data is
 // readable. Its pod is derived from the k0s pod, which has all the files and sidecars needed to read the data.
 func (b Builder) Backup(backup Backup) *batchv1.Job {
@@ -66,19 +51,19 @@ func (b Builder) Backup(backup Backup) *batchv1.Job {
 	pod.InitContainers, pod.Containers = slices.Clip(all[:len(all)-1]), all[len(all)-1:]
 	isolateClaims(pod)
 	b.placeBackup(pod, backup.K0sOnOneNode)
-	pod.Volumes = append(pod.Volumes, secretVolume(volumeCertificates, b.Names.EtcdServer()), emptyDir(volumeWork))
-	pod.Volumes = append(pod.Volumes, snapshotsVolumes(backup.Settings.SnapshotLocation)...)
-	return b.job(desired.RoleBackup, b.Names.BackupJob(backup.ID), BackupTimeout, pod)
+	pod.Volumes = append(pod.Volumes, steps.SecretVolume(volumeCertificates, b.Names.EtcdServer()), steps.EmptyDir(steps.VolumeWork))
+	pod.Volumes = append(pod.Volumes, steps.Volumes(backup.Settings.SnapshotLocation)...)
+	return b.job(desired.RoleBackup, b.Names.BackupJob(backup.ID), steps.BackupTimeout, pod)
 }
 
 // backupSteps returns the containers in the order in which they start.
 func (b Builder) backupSteps(backup Backup) []corev1.Container {
 	// Omit ".svc" to bypass the pod's host alias and reach the live etcd.
-	snapshot := b.dataStep(ContainerSnapshot, b.Names.EtcdService()+"."+b.Names.Namespace,
-		"--prefix="+backup.Prefix, "--dir="+backup.Dir, "--report="+reportPath)
+	snapshot := b.dataStep(steps.ContainerSnapshot, b.Names.EtcdService()+"."+b.Names.Namespace,
+		"--prefix="+backup.Prefix, "--dir="+backup.Dir, "--report="+steps.ReportPath)
 	verification := []corev1.Container{
-		b.etcdutlStep([]corev1.VolumeMount{readOnlySnapshots(), {Name: volumeWork, MountPath: workPath}},
-			workPath+"/snapshot.db", "--data-dir="+workPath+"/"+path.Base(etcd.DataDir)),
+		b.shared().Etcdutl([]corev1.VolumeMount{steps.ReadOnlySnapshots(), {Name: steps.VolumeWork, MountPath: steps.WorkPath}},
+			steps.WorkPath+"/snapshot.db", "--data-dir="+steps.WorkPath+"/"+path.Base(etcd.DataDir)),
 		b.etcdServer(backup), b.prepareStep(backup),
 	}
 	for _, container := range desired.UserSidecars(b.K0s) {
@@ -86,18 +71,7 @@ func (b Builder) backupSteps(backup Backup) []corev1.Container {
 	}
 	k0s := desired.APIServerOnly(b.K0s) // No controller may act on the restored data.
 	verification = append(verification, b.server(k0s, serverResources(k0s, apiServerMemory)), b.verifyStep(backup))
-	bucket := backup.Settings.Bucket
-	if bucket.URL == "" {
-		return append([]corev1.Container{snapshot}, verification...)
-	}
-	args := []string{"--volume=" + snapshotsPath, "--work=" + workPath}
-	upload := b.bucketStep(ContainerUpload, bucket, workMounts(), args...)
-	mark := b.bucketStep(ContainerMarkVerified, bucket, workMounts(), append(args, backup.retentionArgs()...)...)
-	return slices.Concat([]corev1.Container{snapshot, upload}, verification, []corev1.Container{mark})
-}
-
-func workMounts() []corev1.VolumeMount {
-	return []corev1.VolumeMount{{Name: volumeSnapshots, MountPath: snapshotsPath}, {Name: volumeWork, MountPath: workPath}}
+	return b.shared().Transfer(backup.Settings.Bucket, steps.Retention(backup.Settings), snapshot, verification)
 }
 
 func certificatesMount() corev1.VolumeMount {
@@ -106,16 +80,16 @@ func certificatesMount() corev1.VolumeMount {
 
 // dataStep returns a container with access to the etcd at host, the cluster's keys and the snapshots.
 func (b Builder) dataStep(command, host string, args ...string) corev1.Container {
-	mounts := slices.Concat([]corev1.VolumeMount{certificatesMount()}, desired.KeyMounts(), workMounts())
-	return b.step(command, mounts, append([]string{
+	mounts := slices.Concat([]corev1.VolumeMount{certificatesMount()}, desired.KeyMounts(), steps.WorkMounts())
+	return b.shared().Step(command, mounts, append([]string{
 		"--endpoint=" + etcd.URL(host, etcd.ClientPort), "--certificates=" + etcd.CertificatesPath,
-		"--pki=" + desired.PKIPath, "--storage=" + desired.StorageIDPath, "--volume=" + snapshotsPath, "--work=" + workPath,
+		"--pki=" + desired.PKIPath, "--storage=" + desired.StorageIDPath, "--volume=" + steps.SnapshotsPath, "--work=" + steps.WorkPath,
 	}, args...)...)
 }
 
 // prepareStep runs as the owner of the k0s configuration, which it edits.
 func (b Builder) prepareStep(backup Backup) corev1.Container {
-	container := b.step(containerPrepare, []corev1.VolumeMount{certificatesMount(), desired.K0sDataMount()},
+	container := b.shared().Step(steps.ContainerPrepare, []corev1.VolumeMount{certificatesMount(), desired.K0sDataMount()},
 		"--certificates="+etcd.CertificatesPath, "--prefix="+backup.Prefix, "--config="+desired.ConfigPath)
 	container.SecurityContext = cmp.Or(desired.MainContainer(b.K0s).SecurityContext, &corev1.SecurityContext{})
 	container.SecurityContext.Capabilities = &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}}
@@ -129,9 +103,9 @@ func (b Builder) verifyStep(backup Backup) corev1.Container {
 			api = int(port.ContainerPort)
 		}
 	}
-	container := b.dataStep(ContainerVerify, "127.0.0.1",
-		append(backup.retentionArgs(), "--prefix="+backup.Prefix, "--api-port="+strconv.Itoa(api))...)
-	container.Resources = b.verifyResources(backup)
+	container := b.dataStep(steps.ContainerVerify, "127.0.0.1",
+		append(steps.RetentionArgs(steps.Retention(backup.Settings)), "--prefix="+backup.Prefix, "--api-port="+strconv.Itoa(api))...)
+	container.Resources = b.shared().VerifyResources(backup.size())
 	return container
 }
 
@@ -139,9 +113,9 @@ func (b Builder) etcdServer(backup Backup) corev1.Container {
 	container := desired.MainContainer(b.Etcd)
 	container.Args = etcd.WithoutDataCheck(container.Args)
 	container.SecurityContext = b.asEtcdUser()
-	container.VolumeMounts = []corev1.VolumeMount{{Name: volumeWork, MountPath: etcd.VolumePath}, certificatesMount()}
+	container.VolumeMounts = []corev1.VolumeMount{{Name: steps.VolumeWork, MountPath: etcd.VolumePath}, certificatesMount()}
 	resources := serverResources(container, etcdMemory)
-	backup.addDisk(&resources)
+	backup.size().AddDisk(&resources, backup.Settings.SnapshotLocation)
 	// A request of zero is for nodes that report no ephemeral storage.
 	if disk, set := desired.MainContainer(b.K0s).Resources.Requests[corev1.ResourceEphemeralStorage]; set &&
 		disk.IsZero() {
@@ -152,7 +126,7 @@ func (b Builder) etcdServer(backup Backup) corev1.Container {
 
 // server converts the serving k0s or etcd container. Their garbage collector settings are for other resources.
 func (b Builder) server(container corev1.Container, resources corev1.ResourceRequirements) corev1.Container {
-	container.Resources = b.withUserResources(resources)
+	container.Resources = b.shared().WithUserResources(resources)
 	container.Env = slices.DeleteFunc(container.Env, func(e corev1.EnvVar) bool {
 		return e.Name == etcd.EnvForceNewCluster || strings.HasSuffix(e.Name, "GOGC") ||
 			strings.HasSuffix(e.Name, "GOMEMLIMIT")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package jobs builds the Jobs that take, check and restore etcd snapshots, and interprets the status of their pods. All
+// Package jobs builds the Jobs that take, check and restore etcd snapshots of a hosted control plane. All
 // Jobs get their settings from the same code, so that a restore can run wherever its backup ran. It performs no I/O.
 package jobs
 
@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
@@ -19,13 +18,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
-)
-
-// Deadlines of the Jobs. They are enough for the largest database.
-const (
-	BackupTimeout  = time.Hour
-	RestoreTimeout = time.Hour
-	CheckTimeout   = 10 * time.Minute
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 )
 
 // Builder contains the inputs that all Jobs share.
@@ -52,18 +45,14 @@ func (b Builder) Check(id string, location controlplanev1.SnapshotLocation, dir 
 	pod := b.podLikeEtcd(desired.RoleBackup)
 	pod.SecurityContext.FSGroup = new(int64(rootGroup)) // The same as in backup pods, which write the files.
 	pod.Containers = []corev1.Container{
-		b.listingStep(snapshots.CommandList, location, "--dir="+dir, "--report="+reportPath),
+		b.shared().Listing(snapshots.CommandList, location, "--dir="+dir, "--report="+steps.ReportPath),
 	}
-	pod.ServiceAccountName, pod.Volumes = location.ServiceAccount, snapshotsVolumes(location)
-	return b.job(desired.RoleBackup, b.Names.BackupJob(id), CheckTimeout, pod)
+	pod.ServiceAccountName, pod.Volumes = location.ServiceAccount, steps.Volumes(location)
+	return b.job(desired.RoleBackup, b.Names.BackupJob(id), steps.CheckTimeout, pod)
 }
 
 // job applies the settings that all Jobs share.
 func (b Builder) job(role desired.Role, name string, timeout time.Duration, pod *corev1.PodSpec) *batchv1.Job {
-	pod.ServiceAccountName, pod.DeprecatedServiceAccount = cmp.Or(pod.ServiceAccountName, "default"), ""
-	pod.RestartPolicy, pod.TerminationGracePeriodSeconds = corev1.RestartPolicyNever, new(int64(1))
-	pod.PriorityClassName, pod.Priority, pod.PreemptionPolicy = b.Settings.PriorityClassName, nil, nil
-	pod.Tolerations = append(pod.Tolerations, b.Settings.Tolerations...)
 	pod.ImagePullSecrets = nil
 	for _, secret := range slices.Concat(b.K0s.Spec.ImagePullSecrets, b.Etcd.Spec.ImagePullSecrets) {
 		if !slices.Contains(pod.ImagePullSecrets, secret) {
@@ -71,42 +60,31 @@ func (b Builder) job(role desired.Role, name string, timeout time.Duration, pod 
 		}
 	}
 	desired.SetJobEnv(pod, b.Names, b.K0s)
-	limitEmptyDirs(pod)
-	addProbes(&pod.Containers[0], timeout)
-	return &batchv1.Job{
-		ObjectMeta: metav1.ObjectMeta{Namespace: b.Names.Namespace, Name: name, Labels: b.podMetadata(role).Labels},
-		Spec: batchv1.JobSpec{
-			Template:     corev1.PodTemplateSpec{ObjectMeta: b.podMetadata(role), Spec: *pod},
-			BackoffLimit: new(int32(1)), ActiveDeadlineSeconds: new(int64(timeout.Seconds())),
-			TTLSecondsAfterFinished: new(int32(3600)),
-			// Drains and preemptions do not count as attempts.
-			PodFailurePolicy: &batchv1.PodFailurePolicy{Rules: []batchv1.PodFailurePolicyRule{{
-				Action: batchv1.PodFailurePolicyActionIgnore,
-				OnPodConditions: []batchv1.PodFailurePolicyOnPodConditionsPattern{
-					{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue},
-				},
-			}}},
-		},
-	}
+	return b.shared().Job(b.Names.Meta(role, name), b.podMetadata(), timeout, pod)
 }
 
-// podMetadata is the same for all Jobs except for the role, so that admission controllers treat them alike.
-func (b Builder) podMetadata(role desired.Role) metav1.ObjectMeta {
+// podMetadata is the same for all Jobs, so that admission controllers treat them alike.
+func (b Builder) podMetadata() metav1.ObjectMeta {
 	// The user's own Service for the API server or etcd might select a label that only those pods have.
 	shared := maps.Clone(b.K0s.Labels)
 	maps.DeleteFunc(shared, func(key, value string) bool { return b.Etcd.Labels[key] != value })
-	annotations := labels.Merge(b.Etcd.Annotations, b.K0s.Annotations)
-	delete(annotations, "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes")
-	annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "false"
-	annotations["karpenter.sh/do-not-disrupt"] = "true"
-	maps.Copy(annotations, b.Settings.PodMetadata.Annotations)
-	maps.DeleteFunc(annotations, func(key, _ string) bool {
-		// Kubernetes rejects an AppArmor annotation for a container that the pod does not have.
-		return strings.Contains(key, "k0smotron.io/") ||
-			strings.HasPrefix(key, corev1.DeprecatedAppArmorBetaContainerAnnotationKeyPrefix)
-	})
-	return metav1.ObjectMeta{
-		Labels:      labels.Merge(labels.Merge(shared, b.Settings.PodMetadata.Labels), b.Names.Selector(role)),
-		Annotations: annotations,
+	return metav1.ObjectMeta{Labels: shared, Annotations: labels.Merge(b.Etcd.Annotations, b.K0s.Annotations)}
+}
+
+// shared returns the builder for the parts that both providers use.
+func (b Builder) shared() steps.Builder {
+	member := desired.MainContainer(b.Etcd)
+	return steps.Builder{
+		Image: b.Image, EtcdImage: member.Image, PullPolicy: member.ImagePullPolicy, Security: b.asEtcdUser(), Settings: b.Settings,
 	}
+}
+
+// asEtcdUser returns the effective security context of etcd, which must be able to read the restored files.
+func (b Builder) asEtcdUser() *corev1.SecurityContext {
+	security := cmp.Or(desired.MainContainer(b.Etcd).SecurityContext, &corev1.SecurityContext{})
+	pod := cmp.Or(b.Etcd.Spec.SecurityContext.DeepCopy(), &corev1.PodSecurityContext{})
+	security.RunAsNonRoot = cmp.Or(security.RunAsNonRoot, pod.RunAsNonRoot)
+	security.RunAsUser = cmp.Or(security.RunAsUser, pod.RunAsUser)
+	security.RunAsGroup = cmp.Or(security.RunAsGroup, pod.RunAsGroup)
+	return security
 }

@@ -5,7 +5,6 @@ package jobs_test
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -15,6 +14,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -61,7 +61,7 @@ func TestBackup_ResourcesFollowDatabase(t *testing.T) {
 		"UserLimit":      {"jobs: {resources: {limits: {memory: 256Mi}}}", jobs.Backup{DatabaseSize: 1 << 30}, [3]int64{576, 1664, 4992}},
 	} {
 		pods, got := render(t, tc.spec, tc.run), [3]int64{}
-		for _, concurrent := range []string{desired.ContainerEtcd, desired.ContainerK0s, jobs.ContainerVerify} {
+		for _, concurrent := range []string{desired.ContainerEtcd, desired.ContainerK0s, steps.ContainerVerify} {
 			resources := containers(pods[0])[concurrent].Resources
 			got[0] += resources.Requests.Memory().Value() >> 20
 			got[1] += resources.Requests.StorageEphemeral().Value() >> 20
@@ -126,19 +126,5 @@ func TestBackup_RunsOnK0sNodeOnlyForSharedClaim(t *testing.T) {
 		assert.Equal(t, tc.pinned, len(required) == 1, tc)
 		assert.Equal(t, tc.pinned, pods[0].Spec.NodeSelector["pool"] == "a", tc)
 		assert.Equal(t, "a", pods[2].Spec.NodeSelector["pool"], "the volume must be created where etcd runs")
-	}
-}
-
-func TestInitProblem_NamesInjectedContainer(t *testing.T) {
-	t.Parallel()
-	for status, blocks := range map[string]bool{
-		"name: agent, started: true": true, "name: proxy": true, "name: proxy, started: true": false, "name: download": false,
-	} {
-		pod := &corev1.Pod{}
-		require.NoError(t, yaml.UnmarshalStrict([]byte(`{metadata: {labels: {batch.kubernetes.io/job-name: a}},
-  spec: {initContainers: [{name: proxy, restartPolicy: Always}]},
-  status: {initContainerStatuses: [{state: {running: {}}, `+status+`}]}}`), pod))
-		assert.Empty(t, jobs.InitProblem(pod, time.Time{}), status)
-		assert.Equal(t, blocks, jobs.InitProblem(pod, time.Time{}.Add(time.Minute)) != "", status)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -78,7 +79,7 @@ func isolateClaims(pod *corev1.PodSpec) {
 		switch volume := &pod.Volumes[i]; {
 		case volume.PersistentVolumeClaim == nil:
 		case written[volume.Name] || !used[volume.Name]:
-			*volume = emptyDir(volume.Name)
+			*volume = steps.EmptyDir(volume.Name)
 		default:
 			volume.PersistentVolumeClaim.ReadOnly = true // Otherwise the kubelet applies this pod's fsGroup to the files.
 		}

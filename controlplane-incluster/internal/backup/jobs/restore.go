@@ -17,6 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 )
 
 const (
@@ -48,42 +49,42 @@ type Restore struct {
 func (b Builder) Restore(r Restore) *batchv1.Job {
 	pod, data := b.podLikeEtcd(desired.RoleRestore), corev1.VolumeMount{Name: volumeData, MountPath: etcd.VolumePath}
 	pod.ServiceAccountName = r.From.ServiceAccount
-	pod.Volumes = append(snapshotsVolumes(r.From.SnapshotLocation), claimVolume(volumeData, b.Names.EtcdClaim(r.Ordinal)))
+	pod.Volumes = append(steps.Volumes(r.From.SnapshotLocation), steps.ClaimVolume(volumeData, b.Names.EtcdClaim(r.Ordinal)))
 	if r.History.Name() != "" {
 		b.addLatestCheck(pod, r)
 	}
-	mounts, dir := []corev1.VolumeMount{data}, snapshotsPath
-	pod.InitContainers = append(pod.InitContainers, b.step(containerRemove, mounts, "--dir="+stagingPath))
+	mounts, dir := []corev1.VolumeMount{data}, steps.SnapshotsPath
+	pod.InitContainers = append(pod.InitContainers, b.shared().Step(steps.ContainerRemove, mounts, "--dir="+stagingPath))
 	if bucket := r.From.Bucket; bucket.URL != "" {
 		dir = stagingPath + "/download"
 		pod.InitContainers = append(pod.InitContainers,
-			b.bucketStep(snapshots.BucketDownload, bucket, mounts, "--volume="+dir, "--snapshot="+r.From.Snapshot))
+			b.shared().Bucket(snapshots.BucketDownload, bucket, mounts, "--volume="+dir, "--snapshot="+r.From.Snapshot))
 	}
 	member := b.Names.EtcdMember(r.Ordinal)
 	peer := etcd.URL(b.Names.EtcdMemberHost(member), etcd.PeerPort)
-	pod.InitContainers = append(pod.InitContainers, b.etcdutlStep([]corev1.VolumeMount{readOnlySnapshots(), data},
+	pod.InitContainers = append(pod.InitContainers, b.shared().Etcdutl([]corev1.VolumeMount{steps.ReadOnlySnapshots(), data},
 		dir+"/"+r.From.Snapshot, "--data-dir="+stagingPath+"/"+path.Base(etcd.DataDir),
 		"--name="+member, "--initial-cluster="+member+"="+peer, "--initial-advertise-peer-urls="+peer,
 		// A unique token prevents abandoned members from joining the restored cluster.
 		fmt.Sprintf("--initial-cluster-token=%s-%s-%d", b.Names.Namespace, b.Names.Cluster, r.Now.UnixMilli()),
 		fmt.Sprintf("--bump-revision=%d", snapshots.RevisionBump(r.From.Snapshot, r.Now)), "--mark-compacted"))
-	pod.Containers = []corev1.Container{b.step(ContainerInstall, mounts, "--staging="+stagingPath, "--to="+etcd.DataDir,
+	pod.Containers = []corev1.Container{b.shared().Step(steps.ContainerInstall, mounts, "--staging="+stagingPath, "--to="+etcd.DataDir,
 		"--storage="+r.Storage, "--snapshot="+r.From.Snapshot, fmt.Sprintf("--quota=%d", r.Quota))}
-	job := b.job(desired.RoleRestore, b.Names.Restore(r.Claim, r.From), RestoreTimeout, pod)
+	job := b.job(desired.RoleRestore, b.Names.Restore(r.Claim, r.From), steps.RestoreTimeout, pod)
 	// The pod runs in place of etcd. With the priority of backups, it would wait for them on full nodes.
 	job.Spec.Template.Spec.PriorityClassName = cmp.Or(b.Settings.PriorityClassName, b.Etcd.Spec.PriorityClassName)
 	job.Spec.BackoffLimit = new(int32(2))
-	job.Spec.TTLSecondsAfterFinished = new(int32(RetryDelay.Seconds())) // A failed Job is recreated after it expires.
+	job.Spec.TTLSecondsAfterFinished = new(int32(steps.RetryDelay.Seconds())) // A failed Job is recreated after it expires.
 	return job
 }
 
 // addLatestCheck prepends the container that looks for newer snapshots in r.History.
 func (b Builder) addLatestCheck(pod *corev1.PodSpec, r Restore) {
 	const prefix = "history-"
-	check := b.listingStep(snapshots.CommandCheckLatest, r.History,
+	check := b.shared().Listing(snapshots.CommandCheckLatest, r.History,
 		"--dir="+b.Names.AllSnapshots(), "--snapshot="+r.From.Snapshot)
 	if r.History.ClaimName != r.From.ClaimName || r.History.Bucket != r.From.Bucket { // A pod cannot list a claim twice.
-		for _, volume := range snapshotsVolumes(r.History) {
+		for _, volume := range steps.Volumes(r.History) {
 			volume.Name = prefix + volume.Name
 			pod.Volumes = append(pod.Volumes, volume)
 		}

@@ -8,59 +8,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
-	"os"
-	"slices"
 
-	"github.com/spf13/pflag"
-
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/listener"
 )
 
 // maxConnections limits the unauthenticated connections on each port.
 const maxConnections = 128
 
-// Commands maps subcommand names to functions that register flags and return the command to run. All flags are required.
-type Commands map[string]func(flags *pflag.FlagSet) func(ctx context.Context) error
-
 // Run runs a subcommand of this package with its arguments.
 func Run(ctx context.Context, args []string) error {
-	return Commands{
+	return command.Commands{
 		"copy-files": copyFilesCommand, "health": healthCommand, "maintain": maintainCommand, "metrics": metricsCommand,
 		"tunnel": tunnelCommand, "node-proxy": nodeProxyCommand,
 	}.Run(ctx, args)
-}
-
-// Has reports whether args starts with one of the subcommands.
-func (c Commands) Has(args []string) bool { return len(args) > 0 && c[args[0]] != nil }
-
-// Run runs a subcommand with its arguments.
-func (c Commands) Run(ctx context.Context, args []string) error {
-	if !c.Has(args) {
-		return fmt.Errorf("specify one of the subcommands %v", slices.Sorted(maps.Keys(c)))
-	}
-	flags := pflag.NewFlagSet(args[0], pflag.ContinueOnError)
-	run := c[args[0]](flags)
-	if err := flags.Parse(args[1:]); errors.Is(err, pflag.ErrHelp) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	var missing error
-	flags.VisitAll(func(flag *pflag.Flag) {
-		if !flag.Changed {
-			missing = errors.Join(missing, fmt.Errorf("%s requires --%s: %s", args[0], flag.Name, flag.Usage))
-		}
-	})
-	if missing != nil {
-		return missing
-	}
-	if err := instance.CheckNamespace(os.Getenv); err != nil {
-		return err
-	}
-	return run(ctx)
 }
 
 // listenAndServe serves HTTP requests. It returns nil when ctx is canceled.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package jobs
+package steps
 
 import (
 	"slices"
@@ -19,7 +19,7 @@ func limitEmptyDirs(pod *corev1.PodSpec) {
 	}
 	for _, volume := range pod.Volumes {
 		if dir := volume.EmptyDir; dir != nil && dir.SizeLimit == nil && dir.Medium == corev1.StorageMediumDefault {
-			dir.SizeLimit = new(bytesOf(max(baseDisk, total)))
+			dir.SizeLimit = new(BytesOf(max(baseDisk, total)))
 		}
 	}
 }

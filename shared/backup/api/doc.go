@@ -1,0 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package api contains the backup types that the APIs of both control plane providers include.
+//
+// +kubebuilder:object:generate=true
+package api
