@@ -48,6 +48,7 @@ func verifyCommand(flags *pflag.FlagSet) func(context.Context) error {
 	flags.StringVar(&v.Volume, "volume", "", "Directory that stores the snapshots.")
 	flags.IntVar(&v.Retention.Latest, "keep", 0, "Number of verified snapshots to retain.")
 	flags.IntVar(&v.Retention.Days, "keep-days", 0, "Number of days whose first snapshot is also retained.")
+	flags.StringArrayVar(&v.Retention.Pinned, "pin", nil, "Snapshot that must be retained.")
 	return func(ctx context.Context) error {
 		var err error
 		if v.Health, err = sidecar.NewHealth(*pkiDir, *port, *storage); err != nil {

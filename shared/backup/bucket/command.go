@@ -45,6 +45,7 @@ func (o *options) parse(name string, args []string) error {
 	flags.StringVar(&o.snapshot, "snapshot", "", "Snapshot to restore.")
 	flags.IntVar(&o.retention.Latest, "keep", 0, "Number of verified snapshots to retain.")
 	flags.IntVar(&o.retention.Days, "keep-days", 0, "Number of days whose first snapshot is also retained.")
+	flags.StringArrayVar(&o.retention.Pinned, "pin", nil, "Snapshot that must be retained.")
 	flags.StringVar(&o.dir, "dir", "", "Directory to list.")
 	flags.StringVar(&o.report, "report", "", "File to which the listing is written for the manager.")
 	flags.DurationVar(&o.timeout, "timeout", commandTimeout, "Time limit for the subcommand.")

@@ -41,6 +41,8 @@ func TestFormats(t *testing.T) {
 		Inputs:    "a",
 		Problem:   "b",
 	}
+	run.Label = snapshots.Label{Minor: 35, Purpose: snapshots.BeforeUpgrade}
+	entry.Label, entry.Finished = run.Label, now
 	daily := schedule.New("@daily", types.NamespacedName{Namespace: "zoo", Name: "tiger"}, testenv.Now)
 	daily.RecordFailure(testenv.Now)
 	testenv.GoldenRecord(t, catalog.Format(), catalog.Catalog{
@@ -48,7 +50,10 @@ func TestFormats(t *testing.T) {
 		Check: catalog.Check{Fingerprint: "a", Confirmed: true, Time: now, Problem: "b"}, Schedule: daily,
 	})
 	testenv.GoldenRecord(t, catalog.ResultsFormat(), catalog.Results{Backup: entry, Restores: catalog.Restores{
-		{Name: "outage", Snapshot: "1.db", UID: "uid", Result: catalog.RestoringReason, Cause: "cause"},
+		{
+			Name: "outage", Snapshot: "1.db", UID: "uid", Result: catalog.RestoringReason, Cause: "cause", Confirmations: 1,
+			Undo: "2.db", Progress: catalog.Progress{Phase: "Stopping", Since: 1, Minor: 35, Source: "old", Target: "new"},
+		},
 	}})
 }
 

@@ -43,6 +43,8 @@ type Snapshotter struct {
 	Work string
 	// Report is the file that receives the [snapshots.Info].
 	Report string
+	// Label is the text of the [snapshots.Label].
+	Label string
 	// Clock provides the timestamp in snapshot names.
 	Clock clock.PassiveClock
 }
@@ -53,6 +55,7 @@ func (s *Snapshotter) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.Prefix, "prefix", "", "Key prefix of the cluster in etcd.")
 	flags.StringVar(&s.Volume, "volume", "", "Directory that stores the snapshots.")
 	flags.StringVar(&s.Dir, "dir", "", "Subdirectory for this cluster's snapshots.")
+	flags.StringVar(&s.Label, "label", "", "End of the name of the snapshot.")
 	flags.StringVar(&s.Work, "work", "", "Scratch directory shared with the verification containers.")
 	flags.StringVar(&s.Report, "report", "", "File to which the snapshot metadata is written for the manager.")
 }
@@ -67,7 +70,7 @@ func (s *Snapshotter) Take(ctx context.Context, config clientv3.Config) error {
 	if err := errors.Join(os.MkdirAll(dir, modeDir), snapshots.RemoveUnverified(dir, s.Clock.Now())); err != nil {
 		return fmt.Errorf("preparing the snapshot directory: %w", err)
 	}
-	info.Name = filepath.Join(s.Dir, snapshots.Name(s.Clock.Now(), info.Revision))
+	info.Name = filepath.Join(s.Dir, snapshots.WithLabel(snapshots.Name(s.Clock.Now(), info.Revision), s.Label))
 	if info.Size, err = s.save(ctx, config, filepath.Join(s.Volume, info.Name)); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
 	"github.com/k0smotron/k0smotron/shared/backup/schedule"
+	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/backup/steps"
 )
 
@@ -50,7 +51,7 @@ type decider struct {
 	slots    *queue.Queue
 }
 
-// Decide advances the cluster's running Job or starts the next one: a requested backup, a scheduled backup, or a check
+// Decide advances the cluster's running Job or starts the next one: a required, requested or scheduled backup, or a check
 // of the destination, in that order. Its only side effect is to acquire or wait for a slot. It returns an error if the
 // Job cannot be built.
 func Decide(b *State, slots *queue.Queue) (_ Decision, err error) {
@@ -142,12 +143,17 @@ func locationProblem(b *State) string {
 // nextBackup returns the backup that can start now, or the zero value.
 func (d *decider) nextBackup() catalog.Run {
 	if run := d.dueBackup(); run.Backup != "" && d.ControlPlane.Blocker == "" {
+		run.Label.Minor = d.ControlPlane.Minor
 		return run
 	}
 	return catalog.Run{}
 }
 
 func (d *decider) dueBackup() catalog.Run {
+	if required := d.ControlPlane.Required; d.Catalog.RequiredDue(required, d.Now) {
+		name := catalog.GeneratedName(d.Cluster.Name+"-before-"+string(required.Purpose), d.Now)
+		return catalog.Run{Backup: name, Label: snapshots.Label{Purpose: required.Purpose}}
+	}
 	for _, object := range d.Objects {
 		if d.Catalog.Pending(object) && !isGenerated(object) {
 			return catalog.Run{Backup: object.GetName()}
@@ -188,9 +194,16 @@ func (d *decider) inputs(run catalog.Run) string {
 	}
 	return hash(
 		d.Catalog.Check.Fingerprint,
-		steps.Retention(d.settings),
+		d.retention(),
+		d.ControlPlane.Minor,
 		d.ControlPlane.Inputs,
 	)
+}
+
+func (d *decider) retention() snapshots.Retention {
+	retention := steps.Retention(d.settings)
+	retention.Pinned = d.ControlPlane.Pinned
+	return retention
 }
 
 // abortCause explains why the run must be abandoned, or returns "". An abandoned run has no result, so it starts again.
@@ -230,7 +243,9 @@ func (d *decider) ensureJob() (err error) {
 	if d.Cause = "checking the backup location"; run.Backup != "" {
 		d.Cause, run.Revision = "running "+d.Kind+" "+run.Backup, d.ControlPlane.Revision
 	}
-	d.CreateJob, err = d.ControlPlane.Job(*run)
+	if d.CreateJob, err = d.ControlPlane.Job(*run); err == nil {
+		steps.SetRunArgs(&d.CreateJob.Spec.Template.Spec, run.Label, d.ControlPlane.Pinned)
+	}
 	return err
 }
 

@@ -22,7 +22,7 @@ func hasObject(b *State, name string) bool {
 
 // GeneratedObjects returns the objects to create and delete for the scheduled and discovered snapshots.
 func GeneratedObjects(b *State, c catalog.Catalog) (missing []string, obsolete []Object) {
-	names := map[string]bool{c.Run.Backup: c.Run.Scheduled}
+	names := map[string]bool{c.Run.Backup: c.Run.Generated()}
 	for _, entry := range c.Entries {
 		names[entry.Name] = entry.Generated
 	}

@@ -91,6 +91,7 @@ func listingOf(pod *corev1.Pod) (listing []snapshots.Listed, ok bool) {
 
 func (d *decider) recordFailure(snapshot snapshots.Info, failure string) {
 	d.Catalog.RecordFailure(snapshot, failure, d.Now)
+	d.Catalog.RecordFinished(d.Now)
 	if name := d.Catalog.Run.Backup; name != "" {
 		d.warn(eventBackupFailed, d.Kind+" "+name+" failed: "+failure)
 	}
@@ -98,9 +99,10 @@ func (d *decider) recordFailure(snapshot snapshots.Info, failure string) {
 
 func (d *decider) recordVerified(snapshot snapshots.Info) {
 	d.notef(eventBackupVerified, "Verified snapshot %s of %s %s", snapshot.Name, d.Kind, d.Catalog.Run.Backup)
-	for _, name := range d.Catalog.RecordVerified(snapshot, steps.Retention(d.settings)) {
+	for _, name := range d.Catalog.RecordVerified(snapshot, d.retention()) {
 		d.notef(eventSnapshotExpired, "Deleted snapshot %s: it exceeded spec.backup.keep and keepDays", name)
 	}
+	d.Catalog.RecordFinished(d.Now)
 }
 
 func (d *decider) recordListing(listing []snapshots.Listed) {

@@ -59,6 +59,12 @@ type ControlPlane struct {
 	// Revision identifies the state from which a backup Job is built, which changes during a rollout. A change restarts
 	// only a backup that is not making progress.
 	Revision string
+	// Minor is the lowest Kubernetes minor version that serves the data. It becomes part of snapshot names.
+	Minor int
+	// Required is the backup that a rollback or an upgrade is waiting for.
+	Required catalog.Requirement
+	// Pinned are the targets of pending restores. A change restarts a running backup, which could delete them.
+	Pinned []string
 	// AllowTokens permits a ServiceAccount token as the bucket Secret.
 	AllowTokens bool
 	// Job builds the Job for a backup or check.

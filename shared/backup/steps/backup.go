@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -46,4 +47,25 @@ func (b Builder) Transfer(
 	upload := b.Bucket(ContainerUpload, bucket, WorkMounts(), args...)
 	mark := b.Bucket(ContainerMarkVerified, bucket, WorkMounts(), append(args, RetentionArgs(retention)...)...)
 	return slices.Concat([]corev1.Container{snapshot, upload}, verification, []corev1.Container{mark})
+}
+
+// SetRunArgs passes the label to the step that names the snapshot, and pinned to the steps with [RetentionArgs].
+func SetRunArgs(pod *corev1.PodSpec, label snapshots.Label, pinned []string) {
+	var pins []string
+	for _, name := range pinned {
+		if snapshots.ValidPath(name) {
+			pins = append(pins, "--pin="+name)
+		}
+	}
+	isRetention := func(arg string) bool { return strings.HasPrefix(arg, "--keep-days=") }
+	for _, containers := range [][]corev1.Container{pod.InitContainers, pod.Containers} {
+		for i := range containers {
+			switch c := &containers[i]; {
+			case c.Name == ContainerSnapshot:
+				c.Args = append(slices.Clip(c.Args), "--label="+label.String())
+			case isStep(c.Name) && slices.ContainsFunc(c.Args, isRetention):
+				c.Args = slices.Concat(c.Args, pins)
+			}
+		}
+	}
 }
