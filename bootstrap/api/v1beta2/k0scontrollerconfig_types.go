@@ -11,9 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// ControllerRole specifies whether a controller creates a cluster or joins one.
+// ControllerRole specifies whether a controller creates, joins or restores a cluster.
 //
-// +kubebuilder:validation:Enum=First;Joining
+// +kubebuilder:validation:Enum=First;Joining;Restoring
 type ControllerRole string
 
 const (
@@ -22,6 +22,9 @@ const (
 	ControllerRoleFirst ControllerRole = "First"
 	// ControllerRoleJoining joins an existing cluster.
 	ControllerRoleJoining ControllerRole = "Joining"
+	// ControllerRoleRestoring starts the cluster from the snapshot that the control plane provider has prepared for its
+	// Machine. It never starts without data.
+	ControllerRoleRestoring ControllerRole = "Restoring"
 )
 
 // K0sConfigSpec specifies how k0s is installed and configured on a controller. K0sControlPlane uses it as
@@ -94,7 +97,8 @@ type ControllerArg string
 //
 // +kubebuilder:validation:XValidation:rule="has(self.role)",message="role is required; use First for the machine that creates the cluster and Joining for all others",fieldPath=".role"
 type K0sControllerConfigSpec struct {
-	// role specifies whether the controller creates the cluster (First) or joins it (Joining).
+	// role specifies whether the controller creates the cluster (First), joins it (Joining) or starts it from a
+	// snapshot (Restoring).
 	// It is required and immutable. K0sControlPlane sets it on the configs that it creates.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="role is immutable; replace the Machine instead"

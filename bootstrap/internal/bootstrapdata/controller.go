@@ -67,12 +67,17 @@ func BuildController(c Controller) (Data, error) {
 	if err != nil {
 		return Data{}, err
 	}
+	restore, err := restoreFiles(c)
+	if err != nil {
+		return Data{}, err
+	}
 	files := slices.Concat(
 		machineFiles(c.Spec.InstallSpec, c.Inputs, c.Version),
 		// k0s.yaml may contain database credentials.
 		[]File{parameters, arguments, {Path: configPath(c.Spec.InstallSpec), Content: text, Permissions: secretMode}},
 		tokenFiles(c),
 		guardFiles(c),
+		restore,
 		nodeAddressFiles(c.Spec.InstallSpec, configPath(c.Spec.InstallSpec)),
 		lowPortFiles(config.Ports.API),
 		commandFiles("pre-k0s", c.Spec.PreK0sCommands),
@@ -108,7 +113,11 @@ func controllerParameters(c Controller) []string {
 		"pki_dir=" + pkiDir(c),
 	}
 	if data := dataFile(c); data != "" {
-		parameters = append(parameters, "joined_file="+data, "permit="+permitPath, "api_server=https://"+c.APIServer)
+		parameters = append(parameters, "joined_file="+data)
+		if c.Spec.Role != bootstrapv1.ControllerRoleRestoring {
+			parameters = append(parameters, "permit="+permitPath)
+		}
+		parameters = append(parameters, "api_server=https://"+c.APIServer)
 	}
 	if c.Spec.RunsWorker() {
 		parameters = append(parameters, "kubelet_conf="+kubeletConfig(c.Spec.Args))

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/backup/staged"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -74,6 +75,8 @@ type Inputs struct {
 	UserData []byte
 	// DataSource is the content of spec.kineDataSourceSecret, or empty if that field is unset.
 	DataSource string
+	// Snapshot is set for a controller with the role Restoring.
+	Snapshot staged.Download
 }
 
 // buildData combines the generated files with the user's files and system settings.

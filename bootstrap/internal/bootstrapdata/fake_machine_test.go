@@ -51,6 +51,7 @@ case "$1 $2" in
   echo "$*" >>"$ROOT/kubectl"
   case "$*" in *whoami*) echo system:node:otter ;; esac
   exit 0 ;;
+"restore "*) mkdir -p "${2#*=}/etcd/member/snap" && tar -xzOf - etcd-snapshot.db >"${2#*=}/etcd/member/snap/db"; exit ;;
 "version ") echo v1.36.3+k0s.2; exit 0 ;;
 "status ") [ -e "$ROOT/run/k0s-is-up" ] && exit 0; exit 1 ;;
 *) exit 1 ;;

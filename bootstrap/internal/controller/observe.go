@@ -21,11 +21,13 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller/filesource"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/decide"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
+	"github.com/k0smotron/k0smotron/shared/backup/staged"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
 // observe reads the objects that the config needs in its current phase. It also returns the workload cluster client, if one
@@ -154,7 +156,26 @@ func (r *Reconciler) resolveReferences(ctx context.Context, s *state.State) (boo
 		inputs.DataSource, err = filesource.Secret(ctx, r.Live, s.Config.GetNamespace(),
 			"spec.kineDataSourceSecret", s.Controller.KineDataSourceSecret)
 	}
+	if err == nil && s.IsRestoringController() {
+		inputs.Snapshot, err = readSnapshot(ctx, r.Live, s)
+	}
 	return inputs, err
+}
+
+// readSnapshot returns the snapshot that was prepared for the Machine. At most one Machine has one, so a restore needs no
+// init lock, and a config from an earlier restore receives no bootstrap data.
+func readSnapshot(ctx context.Context, reader client.Reader, s *state.State) (staged.Download, error) {
+	key, secret := s.ClusterKey(), &corev1.Secret{}
+	key.Name = staged.SecretName(key.Name)
+	if _, err := getIfExists(ctx, reader, key, secret); err != nil {
+		return staged.Download{}, err
+	}
+	download, err := staged.DownloadFormat().Decode(string(secret.Data[staged.DownloadFormat().Key]))
+	if err == nil && (download.Machine == "" || download.Machine != s.Owner.Value.MachineName()) {
+		return staged.Download{}, conditions.Waiting(contract.WaitingForControlPlane, "Secret "+key.Name+
+			" contains no snapshot for this Machine; if the cluster is not running, create another K0sRestore", 0)
+	}
+	return download, conditions.Failure(record.UnreadableReason, err)
 }
 
 func requiredCertificates(clusterConfig map[string]any) []pki.Purpose {

@@ -190,7 +190,7 @@ func checkInitLock(s *state.State) error {
 // checkJoinTarget requires a healthy controller that a joining controller can join through.
 func checkJoinTarget(s *state.State) error {
 	switch {
-	case s.Controller == nil || s.IsFirstController():
+	case s.Controller == nil || s.IsFirstController() || s.IsRestoringController():
 		return nil
 	case s.Peers.Err != nil:
 		return s.Peers.Err

@@ -108,7 +108,7 @@ func controlPlaneJoinable(in input) conditions.Result {
 		return conditions.FromError(err)
 	case !in.joinedOrHasData():
 		return in.pending()
-	case in.IsFirstController():
+	case in.IsFirstController() || in.IsRestoringController():
 		return conditions.True(bootstrapv1.CreatesClusterReason, "")
 	}
 	return conditions.True(bootstrapv1.JoinableReason, "")

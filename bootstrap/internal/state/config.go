@@ -66,6 +66,11 @@ func (s Spec) IsFirstController() bool {
 	return s.Controller != nil && s.Controller.Role == bootstrapv1.ControllerRoleFirst
 }
 
+// IsRestoringController reports whether the machine starts the cluster from a snapshot.
+func (s Spec) IsRestoringController() bool {
+	return s.Controller != nil && s.Controller.Role == bootstrapv1.ControllerRoleRestoring
+}
+
 func (s Spec) kind() Kind {
 	if s.Controller != nil {
 		return Controller

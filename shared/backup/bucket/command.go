@@ -17,8 +17,10 @@ import (
 	_ "gocloud.dev/blob/gcsblob"               // gs://
 	_ "gocloud.dev/blob/s3blob"                // s3://
 	_ "golang.org/x/crypto/x509roots/fallback" // The image has no CAs.
+	"k8s.io/utils/clock"
 
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/staged"
 	"github.com/k0smotron/k0smotron/shared/command"
 )
 
@@ -34,6 +36,7 @@ type options struct {
 
 	retention snapshots.Retention
 	timeout   time.Duration
+	staging   Staging
 }
 
 func (o *options) parse(name string, args []string) error {
@@ -49,6 +52,9 @@ func (o *options) parse(name string, args []string) error {
 	flags.StringVar(&o.dir, "dir", "", "Directory to list.")
 	flags.StringVar(&o.report, "report", "", "File to which the listing is written for the manager.")
 	flags.DurationVar(&o.timeout, "timeout", commandTimeout, "Time limit for the subcommand.")
+	flags.StringVar(&o.staging.Copy, "copy", "", "Name of the copy that a machine downloads.")
+	flags.StringVar(&o.staging.Target.Storage, "storage", "", "Required UID of the kube-system namespace; empty accepts any UID.")
+	flags.StringVar(&o.staging.Target.Prefix, "prefix", "", "Required etcd key prefix.")
 	return flags.Parse(args)
 }
 
@@ -80,6 +86,10 @@ func Run(ctx context.Context, args []string) error {
 		return snapshots.WriteListing(ctx, store, o.dir, o.report)
 	case snapshots.CommandCheckLatest:
 		return snapshots.CheckLatest(ctx, store, o.dir, o.snapshot)
+	case staged.CommandStage:
+		return o.stage(ctx, store)
+	case staged.CommandUnstage:
+		return store.Unstage(ctx, o.staging.Copy)
 	case snapshots.BucketDownload:
 		return store.Download(ctx, o.volume, o.snapshot)
 	}
@@ -93,6 +103,16 @@ func Run(ctx context.Context, args []string) error {
 		return snapshots.MarkVerified(ctx, store, info.Name, o.retention)
 	}
 	return errors.New("unknown subcommand " + args[0])
+}
+
+func (o *options) stage(ctx context.Context, store *Store) error {
+	in := o.staging
+	in.Snapshot, in.Dir, in.Key, in.Target.Now = o.snapshot, o.volume, staged.Key(os.Getenv(staged.EnvKey)), clock.RealClock{}.Now()
+	report, err := store.Stage(ctx, in)
+	if err == nil {
+		_, err = fmt.Fprintln(os.Stdout, in.Key.Seal(report))
+	}
+	return err
 }
 
 // exportCredentials sets environment variables for the cloud SDKs from the files of a mounted Secret.

@@ -87,7 +87,7 @@ type JoinTokenRequestStatus struct {
 // The name must not end like the name of a cluster's own Secret, for example in -kubeconfig or -ca.
 //
 // +kubebuilder:validation:XValidation:rule="!self.metadata.name.matches('-(kubeconfig|ca|etcd|proxy|sa|identity|remote-host|etcd-server|backup-catalog|metrics-clients)$')",message="metadata.name is also the name of the token Secret, and its suffix is reserved for a cluster's own Secrets; use another name, such as <cluster>-join-token"
-// +kubebuilder:validation:XValidation:rule="!self.metadata.name.matches('-(k0s-(join|manifests|recovery)|(k0s|mount)-[0-9a-f]{10})$')",message="metadata.name is also the name of the token Secret, and its suffix is reserved for a cluster's own Secrets; use another name, such as <cluster>-join-token"
+// +kubebuilder:validation:XValidation:rule="!self.metadata.name.matches('-(k0s-(join|manifests|recovery|restore)|(k0s|mount)-[0-9a-f]{10})$')",message="metadata.name is also the name of the token Secret, and its suffix is reserved for a cluster's own Secrets; use another name, such as <cluster>-join-token"
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:storageversion

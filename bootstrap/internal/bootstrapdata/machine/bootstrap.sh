@@ -430,6 +430,8 @@ bootstrap() {
   [ -z "$images_dir" ] || once images fetch_images
   once install install_k0s
   [ ! -e "$here/owners" ] || once owners sh "$here/install.sh" owners
+  # shellcheck source=/dev/null
+  [ ! -e "$here/restore.sh" ] || . "$here/restore.sh"
   once join wait_until_joined
   run_commands post-k0s
   [ ! -s "$state_dir/node" ] || annotate_node k0smotron.io/bootstrap-error-

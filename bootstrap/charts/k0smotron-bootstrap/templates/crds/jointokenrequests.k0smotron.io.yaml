@@ -217,7 +217,7 @@ spec:
           rule: '!self.metadata.name.matches(''-(kubeconfig|ca|etcd|proxy|sa|identity|remote-host|etcd-server|backup-catalog|metrics-clients)$'')'
         - message: metadata.name is also the name of the token Secret, and its suffix
             is reserved for a cluster's own Secrets; use another name, such as <cluster>-join-token
-          rule: '!self.metadata.name.matches(''-(k0s-(join|manifests|recovery)|(k0s|mount)-[0-9a-f]{10})$'')'
+          rule: '!self.metadata.name.matches(''-(k0s-(join|manifests|recovery|restore)|(k0s|mount)-[0-9a-f]{10})$'')'
     served: true
     storage: true
     subresources:

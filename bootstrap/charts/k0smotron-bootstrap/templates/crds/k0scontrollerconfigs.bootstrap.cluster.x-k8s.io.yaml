@@ -952,11 +952,13 @@ spec:
                 type: object
               role:
                 description: |-
-                  role specifies whether the controller creates the cluster (First) or joins it (Joining).
+                  role specifies whether the controller creates the cluster (First), joins it (Joining) or starts it from a
+                  snapshot (Restoring).
                   It is required and immutable. K0sControlPlane sets it on the configs that it creates.
                 enum:
                 - First
                 - Joining
+                - Restoring
                 type: string
                 x-kubernetes-validations:
                 - message: role is immutable; replace the Machine instead
