@@ -170,6 +170,7 @@ linters:
             - "**/internal/backup/**"
             - "**/shared/backup/{catalog,queue,runs,schedule,steps}/**"
             - "**/shared/podstatus/**"
+            - "**/shared/etcddb/*.go"
             - "**/internal/etcd/**"
             - "**/shared/identity/*.go"
             - "**/shared/k0sconfig/**"

@@ -2,16 +2,17 @@
 
 //go:debug x509usefallbackroots=1
 
-// Command controlplane-machines is the manager of the control plane provider for Machines.
+// Command controlplane-machines is the manager of the control plane provider for Machines. It also provides the
+// subcommands of package pod, which run in Jobs.
 package main
 
 import (
-	"fmt"
 	"os"
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/app"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/manager"
 )
 
@@ -21,7 +22,7 @@ func main() {
 		err = app.Main(ctrl.SetupSignalHandler(), os.Args[1:])
 	}
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "Error:", err)
+		command.Report(err)
 		os.Exit(1)
 	}
 }

@@ -97,6 +97,7 @@ nav:
     - Configuration: machines/configuration.md
     - Operations: machines/operations.md
     - In-place upgrades: machines/in-place.md
+    - machines/backup.md
     - machines/deletion.md
     - machines/etcd.md
     - machines/safety.md
@@ -133,6 +134,7 @@ nav:
   - API:
     - Hosted control planes: reference/api/hosted.md
     - Control planes on Machines: reference/api/machines.md
+    - reference/api/backup.md
     - Bootstrap: reference/api/bootstrap.md
   - reference/annotations.md
   - reference/events.md

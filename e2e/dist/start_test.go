@@ -49,7 +49,7 @@ func TestRelease_ManagersStart(t *testing.T) {
 				img, err := tarball.ImageFromPath(layout.Image(p, manifests.Version, arch), nil)
 				require.NoError(t, err)
 				commandLine := append(emulator(arch), filepath.Join(unpack(t, img), "manager"))
-				if p.Directory == "controlplane-incluster" {
+				if p.Directory != "bootstrap" {
 					commandLine = append(commandLine, "--pod-image="+p.ImageRepository()+":"+manifests.Version)
 				}
 				assert.Contains(t, runUntilReady(t, environment, commandLine), `"version":"`+manifests.Version+`"`)

@@ -60,13 +60,12 @@ func Rules(job string) RuleFile {
 			`or time() - k0smotron_bootstrap_oldest_waiting_machine_timestamp_seconds{JOB} > 30 * 60`))
 	case Hosted:
 		rules = append(append(rules, controlPlaneAlerts(30, "k0smotron_controlplane_etcd_members")...),
-			databaseAlert(warning, 80), databaseAlert(critical, 95),
-			majorityAlert("MajorityOnOneNode", "on one node"), majorityAlert("MajorityInOneZone", "in one zone"),
-			clusterAlert("BackupFailing", warning, "30m", "has an overdue, missing or unverified backup.",
-				`k0smotron_controlplane_condition{JOB, type="BackedUp", status!="True"}`))
+			majorityAlert("MajorityOnOneNode", "on one node"), majorityAlert("MajorityInOneZone", "in one zone"))
+		rules = append(rules, dataAlerts()...)
 	case Machines:
 		// A single controller has a second member during its rollout, without being meant to tolerate a failure.
 		rules = append(rules, controlPlaneAlerts(120, "k0smotron_controlplane_desired_replicas")...)
+		rules = append(rules, dataAlerts()...)
 	}
 	for i := range rules {
 		rules[i].Expr = strings.ReplaceAll(rules[i].Expr, "JOB", fmt.Sprintf("job=%q", job))
@@ -101,6 +100,14 @@ func certificateAlert(severity string, days int) Rule {
 	return clusterAlert("CertificateExpiring", severity, "15m",
 		fmt.Sprintf("uses a certificate that expires within %d days.", days),
 		fmt.Sprintf(`k0smotron_controlplane_certificates_expiry_timestamp_seconds{JOB} - time() < %d * 86400`, days))
+}
+
+func dataAlerts() []Rule {
+	return []Rule{
+		databaseAlert(warning, 80), databaseAlert(critical, 95),
+		clusterAlert("BackupFailing", warning, "30m", "has an overdue, missing or unverified backup.",
+			`k0smotron_controlplane_condition{JOB, type="BackedUp", status!="True"}`),
+	}
 }
 
 func databaseAlert(severity string, percent int) Rule {

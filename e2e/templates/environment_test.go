@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"github.com/k0smotron/k0smotron/e2e/dist"
+	"github.com/k0smotron/k0smotron/e2e/lab/command"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -34,7 +35,7 @@ func startManagementCluster(t *testing.T, capi string) *testenv.Environment {
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, environment.Stop()) })
 
-	flags := map[string][]string{"controlplane-incluster": {"--pod-image=unused"}}
+	flags := map[string][]string{"controlplane-incluster": {"--pod-image=unused"}, "controlplane-machines": {"--pod-image=unused"}}
 	for _, provider := range dist.Providers() {
 		manifests, err := dist.Render(root, provider)
 		require.NoError(t, err)

@@ -81,7 +81,7 @@ func ContainerProblem(status corev1.ContainerStatus) string {
 	case waiting == nil || slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, waiting.Reason):
 		return ""
 	case waiting.Reason == "ErrImagePull" || waiting.Reason == "ImagePullBackOff":
-		return "is waiting: ImagePullBackOff for image " + status.Image + "; check its name and spec.imagePullSecrets"
+		return "is waiting: ImagePullBackOff for image " + status.Image + "; check its name and the imagePullSecrets"
 	case waiting.Reason == "CreateContainerConfigError": // The message names the missing Secret or key.
 		return "is waiting: " + waiting.Message
 	}

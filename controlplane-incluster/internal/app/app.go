@@ -31,6 +31,8 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
+	"github.com/k0smotron/k0smotron/shared/backup/runner"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/metrics"
@@ -49,14 +51,12 @@ type Options struct {
 	Shards []string
 	// PodEnv contains environment variables for every k0s container.
 	PodEnv map[string]string
-	// Image overrides the image of the helper containers. It is required if the manager does not run in a pod.
-	Image string
 	// AllowUnsafePatches lets control planes use host access, ServiceAccount tokens and externalIPs.
 	AllowUnsafePatches bool
 	// MetricsClientsFile contains the certificates of the clients that may read component metrics.
 	MetricsClientsFile string
-	// MaxBackups limits the backup and check Jobs that run at the same time.
-	MaxBackups int
+	// Jobs contains the limit for backup Jobs and the image of all helper containers.
+	Jobs runner.Options
 }
 
 // Main runs the manager or a subcommand until ctx is canceled.
@@ -87,21 +87,18 @@ func (o *Options) addFlags(flags *pflag.FlagSet) {
 			"Anyone who can edit a control plane can then take over the management cluster.")
 	flags.StringVar(&o.MetricsClientsFile, "component-metrics-clients", "/etc/k0smotron/metrics-client/tls.crt",
 		"PEM file with the certificates of the clients that may scrape control planes with spec.monitoring.")
-	flags.IntVar(&o.MaxBackups, queue.LimitFlag, queue.DefaultLimit,
-		"Maximum number of backup and check Jobs that run at the same time. One namespace can use half, rounded up.")
-	flags.StringVar(&o.Image, "pod-image", "",
-		"Image for the helper containers in control plane pods. Defaults to the image of the manager's pod.")
+	o.Jobs.AddFlags(flags)
 }
 
 func (o *Options) shard() shard.Shard { return shard.Shard{Name: o.Manager.WatchFilter, All: o.Shards} }
 
-// selectShard validates the sharding flags, and gives each shard its own leader election.
+// selectShard validates the flags, and gives each shard its own leader election.
 func (o *Options) selectShard() error {
 	if len(o.Shards) > 0 && !o.Manager.LeaderElect {
 		return errors.New("--shards requires --leader-elect, because the Leases show which shards are running")
 	}
 	o.Manager.LeaderElectionID = shard.LeaseName(providerName, o.Manager.WatchFilter)
-	return o.shard().Validate()
+	return errors.Join(o.Jobs.Check(), o.shard().Validate())
 }
 
 // Provider returns the provider's name, CRDs and cache options.
@@ -129,10 +126,7 @@ func Provider() (manager.Provider, error) {
 }
 
 func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
-	if o.MaxBackups < 1 {
-		return fmt.Errorf("--%s=%d: must be at least 1", queue.LimitFlag, o.MaxBackups)
-	}
-	image, err := o.image(ctx, mgr.GetAPIReader())
+	image, err := o.Jobs.ManagerImage(ctx, mgr.GetAPIReader())
 	if err != nil {
 		return err
 	}
@@ -156,14 +150,14 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Clock:     realClock,
 		Provider: desired.Provider{
 			Image:              image,
-			Namespace:          os.Getenv(envPodNamespace),
+			Namespace:          os.Getenv(command.EnvNamespace),
 			Env:                o.env(),
 			AllowUnsafePatches: o.AllowUnsafePatches,
 		},
 		Namespace: o.Manager.Namespace,
 		Shard:     o.shard(),
 		DefaultLease: client.ObjectKey{
-			Namespace: cmp.Or(o.Manager.LeaderElectionNamespace, os.Getenv(envPodNamespace)), Name: providerName,
+			Namespace: cmp.Or(o.Manager.LeaderElectionNamespace, os.Getenv(command.EnvNamespace)), Name: providerName,
 		},
 		Events:     events.NewRecorder(mgr.GetClient(), providerName),
 		SyncPeriod: o.Manager.SyncPeriod,
@@ -173,7 +167,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	reconciler.MetricsClientsFile, reconciler.RecordQuorum = o.MetricsClientsFile, probes.RecordQuorum
 	reconciler.EtcdStatus = probes.EtcdStatus
 	admission := webhook.ControlPlane{
-		Namespace:          os.Getenv(envPodNamespace),
+		Namespace:          os.Getenv(command.EnvNamespace),
 		AllowUnsafePatches: o.AllowUnsafePatches,
 		Preview:            reconciler.Preview,
 	}
@@ -184,7 +178,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err := metrics.Setup(mgr, manager.Version(), source); err != nil {
 		return err
 	}
-	backups := reconciler.Backups(queue.New(o.MaxBackups))
+	backups := reconciler.Backups(queue.New(o.Jobs.MaxBackups))
 	if err := backups.SetupWithManager(mgr, o.Manager.Concurrency(controller.BackupKind)); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/shard"
+	"github.com/k0smotron/k0smotron/shared/backup/runner"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/metrics"
 	"github.com/k0smotron/k0smotron/shared/quorum"
@@ -44,17 +45,8 @@ func (m metricsSource) summarize(
 	scrape metrics.Scrape, _ *clusterv1.Cluster, controlPlane *controlplanev1.K0smotronControlPlane,
 ) metrics.Summary {
 	status := &controlPlane.Status
-	scrape.Timestamp(metrics.LastVerified, status.Backup.LastVerified.Time.Time)
-	if last := status.Backup.LastSnapshot; last.Name != "" {
-		scrape.Timestamp(metrics.LastSnapshot, last.Time.Time)
-		scrape.Gauge(metrics.LastSnapshotSize, last.Size.AsApproximateFloat64())
-	}
 	votes, usage := m.etcd(client.ObjectKeyFromObject(controlPlane))
-	if usage.Quota > 0 {
-		scrape.Gauge(metrics.DatabaseUsed, float64(usage.InUse))
-		scrape.Gauge(metrics.DatabaseSize, float64(usage.File))
-		scrape.Gauge(metrics.DatabaseQuota, float64(usage.Quota))
-	}
+	runner.Export(scrape, status.Backup, usage)
 	return metrics.Summary{
 		Version: status.Version, DesiredVersion: controlPlane.Spec.Version, Stopped: stoppedState(controlPlane), Etcd: votes,
 		Desired: controlPlane.Spec.Replicas, Ready: status.ReadyReplicas, UpToDate: status.UpToDateReplicas,

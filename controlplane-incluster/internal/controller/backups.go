@@ -108,7 +108,7 @@ func (r BackupReconciler) Reconcile(ctx context.Context, request ctrl.Request) (
 	run.state = &runs.State{Now: r.base.Clock.Now(), Cluster: request.NamespacedName, Kind: backup.Kind}
 	run.runner = runner.Runner{
 		Cache: run.Client, Live: run.Live, Applier: run.Applier, Events: run.Events, Slots: r.slots, State: run.state,
-		JobName: run.names.BackupJob,
+		JobName: run.names.BackupJob, ControlPlaneKind: "K0smotronControlPlane",
 		NewObject: func() runs.Object {
 			return &controlplanev1.K0smotronBackup{Spec: controlplanev1.K0smotronBackupSpec{ClusterName: request.Name}}
 		},

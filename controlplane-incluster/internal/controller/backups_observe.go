@@ -55,7 +55,7 @@ func (r *backupReconcile) observeBackups(
 	if len(b.Objects)+len(r.restoreRequests) == 0 && b.CatalogSecret == nil && controlPlane.Spec.Backup.Name() == "" {
 		return false, nil
 	}
-	err = r.runner.ReadCatalog(ctx, controlPlane, "K0smotronControlPlane")
+	err = r.runner.ReadCatalog(ctx, controlPlane)
 	if err == nil && len(r.restoreRequests) > 0 {
 		_, r.restores, err = liveRestores(ctx, r.Live, r.names, controlPlane)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/docs"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
 	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
@@ -27,11 +28,11 @@ func (e managedEtcd) Health(p *plan.Plan) conditions.Result {
 		return conditions.False(controlplanev1.NotHealthyReason, message)
 	}
 	switch status, deleted := e.Probe.Etcd, e.lastDeletedClaim(); {
-	case status.Alarm == etcd.AlarmCorrupt:
+	case status.Alarm == etcddb.AlarmCorrupt:
 		return unhealthy(
 			"etcd has detected data corruption and rejects all requests; restore a snapshot, see " + docs.EtcdDataLost,
 		)
-	case status.Alarm == etcd.AlarmNoSpace:
+	case status.Alarm == etcddb.AlarmNoSpace:
 		return unhealthy("The etcd database is full and rejects all writes except deletions; " + e.freeSpaceAdvice() +
 			". Writes then resume automatically")
 	case len(e.desiredMembers()) == 0:

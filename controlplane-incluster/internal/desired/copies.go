@@ -15,22 +15,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// bindToNamespace prevents a pod from starting in another namespace, without any help from the manager. The first
-// container that runs the provider image performs the check.
-func bindToNamespace(names Names, pod *corev1.PodSpec) {
-	containers := slices.Concat(pod.InitContainers, pod.Containers)
-	first := slices.IndexFunc(containers, func(c corev1.Container) bool {
-		return len(c.Command) > 0 && slices.Contains([]string{"/manager", "/sidecar", "/bucket"}, c.Command[0])
-	})
-	if first < 0 || isSet(containers[first].Env, command.EnvNamespaceHash) {
-		return
-	}
-	containers[first].Env = append(slices.Clone(containers[first].Env),
-		envFromField(command.EnvNamespace, "metadata.namespace"),
-		corev1.EnvVar{Name: command.EnvNamespaceHash, Value: command.NamespaceHash(names.Namespace)})
-	copy(pod.Containers, containers[copy(pod.InitContainers, containers):])
-}
-
 // BoundToOtherNamespace reports whether a pod was rendered for another namespace.
 func BoundToOtherNamespace(names Names, pod corev1.PodSpec) bool {
 	return slices.ContainsFunc(slices.Concat(pod.InitContainers, pod.Containers), func(c corev1.Container) bool {

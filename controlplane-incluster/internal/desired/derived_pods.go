@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
@@ -80,7 +81,7 @@ func AffinityFor(role Role, serving corev1.PodTemplateSpec) *corev1.Affinity {
 
 // SetJobEnv adds the namespace check, the proxy settings of k0s and the garbage collector defaults to a Job's pod.
 func SetJobEnv(pod *corev1.PodSpec, names Names, k0s corev1.PodTemplateSpec) {
-	bindToNamespace(names, pod)
+	steps.BindToNamespace(names.Namespace, pod)
 	inheritProxy(pod, names, MainContainer(k0s))
 	for i := range pod.InitContainers {
 		setGCDefaults(&pod.InitContainers[i])

@@ -16,7 +16,6 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/backup/runs"
 	"github.com/k0smotron/k0smotron/shared/contract"
-	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 // Role is the purpose of a child object. It is the value of the role label and the suffix of the object's name. To keep
@@ -104,11 +103,9 @@ func (n Names) BackupCatalog() string { return runs.CatalogName(n.Cluster) }
 // AllSnapshots is the directory for the snapshots of every Cluster that has had this namespace and name.
 func (n Names) AllSnapshots() string { return n.Namespace + "/" + n.Cluster }
 
-// Snapshots is the directory for a cluster's snapshots. It is unchanged after a move or a management cluster restore. A
-// reinitialized cluster, or a copy with other CAs or another address, has its own and cannot prune the original's.
+// Snapshots is the directory for a cluster's snapshots.
 func (n Names) Snapshots(identity Identity) string {
-	key := fmt.Appendln(nil, identity.Storage, identity.Keys[pki.KubernetesCA], identity.Endpoint.Host)
-	return n.AllSnapshots() + "/" + shortHash(key)
+	return runs.Dir(types.NamespacedName{Namespace: n.Namespace, Name: n.Cluster}, identity)
 }
 
 // Restore is the name of the Job that restores a snapshot into a claim.

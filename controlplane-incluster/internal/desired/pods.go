@@ -14,6 +14,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
+	"github.com/k0smotron/k0smotron/shared/backup/steps"
 )
 
 // componentGroup is the only group of the components that k0s starts. In the official image each component has its own user,
@@ -43,7 +44,7 @@ func podTemplate(
 		}
 		container.Env = withDefault(container.Env, "GODEBUG", disableHeapProfile)
 	}
-	bindToNamespace(names, &spec)
+	steps.BindToNamespace(names.Namespace, &spec)
 	spec.AutomountServiceAccountToken, spec.EnableServiceLinks = new(false), new(false)
 	rules := placement{role: role, labels: labels}
 	spec.NodeSelector, spec.Tolerations = settings.NodeSelector, settings.Tolerations

@@ -7,10 +7,12 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/version"
+
+	"github.com/k0smotron/k0smotron/shared/etcddb"
 )
 
 // Image is the default etcd image. Its version matches the etcd in all supported k0s releases.
-const Image = "quay.io/coreos/etcd:v3.6.14"
+const Image = etcddb.Image
 
 // minVersion is the first etcd release with all the flags and health endpoints that the provider uses.
 const minVersion = "3.6.0"

@@ -73,7 +73,7 @@ func (i inventory) keysOf(kind schema.GroupResource) []string {
 		"nodes": "minions", "services": "services/specs", "endpoints": "services/endpoints", "ingresses": "ingress",
 		"replicationcontrollers": "controllers",
 	}[kind.Resource], kind.Resource)
-	if i.isCustom(kind) || kind.Group == "apiextensions.k8s.io" || kind.Group == "apiregistration.k8s.io" {
+	if i.isCustom(kind) || isExtensionGroup(kind.Group) {
 		dir = kind.Group + "/" + kind.Resource
 	}
 	first, _ := slices.BinarySearch(i.keys, dir+"/")

@@ -7,9 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"time"
 
@@ -17,7 +15,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/metadata"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/clock"
@@ -154,24 +151,15 @@ func (v *Verifier) readAll(ctx context.Context) error {
 		return fmt.Errorf("connecting to the API server: %w", err)
 	}
 	config.QPS = -1
-	discoverer, err := discovery.NewDiscoveryClientForConfig(config)
-	if err != nil {
-		return fmt.Errorf("connecting to the API server: %w", err)
-	}
 	reader, err := metadata.NewForConfig(config)
 	if err != nil {
 		return fmt.Errorf("connecting to the API server: %w", err)
 	}
-	lists, err := discoverer.ServerPreferredResources()
-	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) { // Aggregated API servers do not run here.
-		return fmt.Errorf("discovering API resources: %w", err)
-	}
-	kinds, err := discovery.GroupVersionResources(
-		discovery.FilteredBy(discovery.SupportsAllVerbs{Verbs: []string{"list"}}, lists))
+	kinds, err := v.stored.discover(ctx, config, discoveryTimeout)
 	if err != nil {
-		return fmt.Errorf("parsing the discovered API versions: %w", err)
+		return err
 	}
-	for _, kind := range v.prepareKinds(ctx, reader, slices.Collect(maps.Keys(kinds))) {
+	for _, kind := range v.prepareKinds(ctx, reader, kinds) {
 		if err := v.readKind(ctx, reader, kind); err != nil {
 			return fmt.Errorf("the API server cannot read all %s of the snapshot: %w", kind.GroupResource(), err)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
 )
 
 // A full database may be the reason why the API server is down.
@@ -52,7 +53,7 @@ func TestProber_ProbesEtcdWithoutAPIServer(t *testing.T) {
 	waitForEnqueue()
 	assert.Equal(
 		t,
-		state.Probe{Pending: true, Etcd: etcd.Report{Alarm: etcd.AlarmNoSpace, FullPercent: 90}},
+		state.Probe{Pending: true, Etcd: etcd.Report{Alarm: etcddb.AlarmNoSpace, FullPercent: 90}},
 		probes.Latest(target),
 	)
 
@@ -60,7 +61,7 @@ func TestProber_ProbesEtcdWithoutAPIServer(t *testing.T) {
 	before := requests.Load()
 	require.Eventually(t, func() bool { return requests.Load() > before }, watchTimeout, 10*time.Millisecond)
 	probeUntil(func() bool { return requests.Load() > before+1 }) // The result of the previous probe is then stored.
-	assert.Equal(t, etcd.AlarmNoSpace, probes.Latest(target).Etcd.Alarm)
+	assert.Equal(t, etcddb.AlarmNoSpace, probes.Latest(target).Etcd.Alarm)
 	alarm.Store(`{}`)
 	probeUntil(func() bool { return queue.Len() > 0 })
 	waitForEnqueue()

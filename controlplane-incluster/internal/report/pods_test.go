@@ -122,7 +122,7 @@ func TestStatus_ReportsPodProblems(t *testing.T) {
 					Reason: "ImagePullBackOff", Message: "Back-off 10s",
 				}},
 			}}},
-			want: "container k0s is waiting: ImagePullBackOff for image typo; check its name and spec.imagePullSecrets",
+			want: "container k0s is waiting: ImagePullBackOff for image typo; check its name and the imagePullSecrets",
 		},
 		"InitContainerFailed": {
 			status: corev1.PodStatus{InitContainerStatuses: []corev1.ContainerStatus{{

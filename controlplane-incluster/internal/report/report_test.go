@@ -22,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -166,7 +167,7 @@ func TestStatus_Conditions(t *testing.T) {
 		},
 		"EtcdFull": {
 			change: func(s *state.State, _ *plan.Plan) {
-				s.Probe.Etcd = etcd.Report{Alarm: etcd.AlarmNoSpace, FullPercent: 90}
+				s.Probe.Etcd = etcd.Report{Alarm: etcddb.AlarmNoSpace, FullPercent: 90}
 			},
 			condition: etcdHealth, status: "False", message: "etcd.persistence.size or delete", available: "False",
 		},
@@ -174,7 +175,7 @@ func TestStatus_Conditions(t *testing.T) {
 			change: func(s *state.State, _ *plan.Plan) {
 				claim := &corev1.PersistentVolumeClaim{}
 				claim.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("20Gi")}
-				s.Probe.Etcd.Alarm, s.Etcd.Members[0].Volume = etcd.AlarmNoSpace, state.VolumeOf(claim)
+				s.Probe.Etcd.Alarm, s.Etcd.Members[0].Volume = etcddb.AlarmNoSpace, state.VolumeOf(claim)
 			},
 			condition: etcdHealth, status: "False", message: "except deletions; delete unneeded objects", available: "False",
 		},
@@ -183,7 +184,9 @@ func TestStatus_Conditions(t *testing.T) {
 			condition: etcdHealth, status: "True", message: "more than 80% full", available: "True",
 		},
 		"EtcdCorrupt": {
-			change:    func(s *state.State, _ *plan.Plan) { s.Probe.Etcd.Alarm, s.Etcd.Members[0].Pod = etcd.AlarmCorrupt, nil },
+			change: func(s *state.State, _ *plan.Plan) {
+				s.Probe.Etcd.Alarm, s.Etcd.Members[0].Pod = etcddb.AlarmCorrupt, nil
+			},
 			condition: etcdHealth, status: "False", message: "restore a snapshot", available: "False",
 		},
 		"PodRejected": {

@@ -16,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
 	"github.com/k0smotron/k0smotron/shared/podstatus"
 	"github.com/k0smotron/k0smotron/shared/quorum"
 )
@@ -220,7 +221,7 @@ func (s *State) Quorum() quorum.Votes {
 
 // EtcdAvailable reports whether etcd has quorum and has not detected corruption.
 func (s *State) EtcdAvailable() bool {
-	return s.Quorum().HasQuorum() && s.Probe.Etcd.Alarm != etcd.AlarmCorrupt
+	return s.Quorum().HasQuorum() && s.Probe.Etcd.Alarm != etcddb.AlarmCorrupt
 }
 
 // EtcdCluster converts members to the input of the membership planner. It leaves the fields unset that depend on the

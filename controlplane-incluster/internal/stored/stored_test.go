@@ -15,6 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -53,7 +54,7 @@ func TestEnumerations(t *testing.T) {
 func TestEtcdReport(t *testing.T) {
 	t.Parallel()
 	text, err := json.Marshal(etcd.Report{
-		Alarm: etcd.AlarmNoSpace, FullPercent: 90, Usage: etcd.Usage{File: 2, InUse: 1, Quota: 3}, Index: 4,
+		Alarm: etcddb.AlarmNoSpace, FullPercent: 90, Usage: etcd.Usage{File: 2, InUse: 1, Quota: 3}, Index: 4,
 		Members: []etcd.Member{{ID: 1, Name: "a", PeerURL: "https://a:2380", Learner: true, Leader: true}},
 	})
 	require.NoError(t, err)

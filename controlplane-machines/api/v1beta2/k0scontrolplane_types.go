@@ -9,6 +9,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	backupv1 "github.com/k0smotron/k0smotron/shared/backup/api"
 )
 
 // ControlPlaneFinalizer blocks the deletion of a K0sControlPlane until the workers and the control plane Machines are
@@ -68,6 +69,15 @@ type K0sControlPlaneSpec struct {
 	// control plane is created, and to Enabled otherwise. Changing it replaces the Machines.
 	// +optional
 	Konnectivity KonnectivityMode `json:"konnectivity,omitempty"`
+
+	// backup configures encrypted and verified etcd snapshots in a bucket, and enables defragmentation. It requires managed
+	// etcd and controllers that are Nodes. Changing it replaces no Machine.
+	// +optional
+	Backup backupv1.BackupSpec `json:"backup,omitempty,omitzero"`
+
+	// jobs configures the pods in the management cluster that take, check and restore snapshots.
+	// +optional
+	Jobs JobsSpec `json:"jobs,omitempty,omitzero"`
 
 	// machineNaming configures the names of new Machines.
 	// +optional
@@ -145,6 +155,10 @@ type K0sControlPlaneStatus struct {
 	// startup.
 	// +optional
 	CertificatesExpiryDate metav1.Time `json:"certificatesExpiryDate,omitempty,omitzero"`
+
+	// backup reports the most recent etcd snapshots.
+	// +optional
+	Backup backupv1.BackupStatus `json:"backup,omitempty,omitzero"`
 
 	// lastRemediation describes the most recent replacement of an unhealthy Machine.
 	// +optional

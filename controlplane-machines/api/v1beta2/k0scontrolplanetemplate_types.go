@@ -7,6 +7,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	backupv1 "github.com/k0smotron/k0smotron/shared/backup/api"
 )
 
 // K0sControlPlaneTemplateMachineTemplateSpec is the spec of the Machines of a control plane that is created from a
@@ -91,6 +92,15 @@ type K0sControlPlaneTemplateResourceSpec struct {
 	// control plane is created, and to Enabled otherwise. Changing it replaces the Machines.
 	// +optional
 	Konnectivity KonnectivityMode `json:"konnectivity,omitempty"`
+
+	// backup configures encrypted and verified etcd snapshots in a bucket, and enables defragmentation. It requires managed
+	// etcd and controllers that are Nodes. Changing it replaces no Machine.
+	// +optional
+	Backup backupv1.BackupSpec `json:"backup,omitempty,omitzero"`
+
+	// jobs configures the pods in the management cluster that take, check and restore snapshots.
+	// +optional
+	Jobs JobsSpec `json:"jobs,omitempty,omitzero"`
 
 	// machineNaming configures the names of new Machines.
 	// +optional

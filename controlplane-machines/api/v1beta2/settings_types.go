@@ -5,6 +5,8 @@ package v1beta2
 import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	backupv1 "github.com/k0smotron/k0smotron/shared/backup/api"
 )
 
 // UpdateStrategy specifies how outdated Machines are updated.
@@ -240,3 +242,17 @@ const (
 	// KonnectivityDisabled lets API servers connect to Nodes and pods directly.
 	KonnectivityDisabled KonnectivityMode = "Disabled"
 )
+
+// JobsSpec configures the pods of the Jobs that take, check and restore snapshots.
+// +kubebuilder:validation:MinProperties=1
+type JobsSpec struct {
+	backupv1.JobsSpec `json:",inline"`
+
+	// etcdImage is the image with etcd and etcdutl that verifies snapshots. Its minor version must not be older than that
+	// of the etcd in k0s. Defaults to a matching release of quay.io/coreos/etcd.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=512
+	// +kubebuilder:validation:Pattern=`^\S+$`
+	EtcdImage string `json:"etcdImage,omitempty"`
+}

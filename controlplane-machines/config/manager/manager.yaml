@@ -33,6 +33,10 @@ spec:
         - --insecure-diagnostics=${K0SMOTRON_INSECURE_DIAGNOSTICS:=false}
         - --join-timeout=${K0SMOTRON_JOIN_TIMEOUT:=15m}
         env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
         - name: POD_NAMESPACE
           valueFrom:
             fieldRef:

@@ -16,6 +16,15 @@ rules:
   - events
   verbs:
   - create
+  - list
+- apiGroups:
+  - ""
+  resources:
+  - pods
+  verbs:
+  - get
+  - list
+  - watch
 - apiGroups:
   - ""
   resources:
@@ -46,6 +55,14 @@ rules:
   - subjectaccessreviews
   verbs:
   - create
+- apiGroups:
+  - batch
+  resources:
+  - jobs
+  verbs:
+  - create
+  - delete
+  - get
 - apiGroups:
   - bootstrap.cluster.x-k8s.io
   resources:
@@ -98,6 +115,24 @@ rules:
 - apiGroups:
   - controlplane.cluster.x-k8s.io
   resources:
+  - k0sbackups
+  verbs:
+  - create
+  - delete
+  - get
+  - list
+  - patch
+  - watch
+- apiGroups:
+  - controlplane.cluster.x-k8s.io
+  resources:
+  - k0sbackups/status
+  - k0scontrolplanes/status
+  verbs:
+  - patch
+- apiGroups:
+  - controlplane.cluster.x-k8s.io
+  resources:
   - k0scontrolplanes
   verbs:
   - get
@@ -110,12 +145,6 @@ rules:
   - k0scontrolplanes/finalizers
   verbs:
   - update
-- apiGroups:
-  - controlplane.cluster.x-k8s.io
-  resources:
-  - k0scontrolplanes/status
-  verbs:
-  - patch
 - apiGroups:
   - infrastructure.cluster.x-k8s.io
   resources:

@@ -10,17 +10,23 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/controller"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/pod"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/webhook"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
+	"github.com/k0smotron/k0smotron/shared/backup/queue"
+	"github.com/k0smotron/k0smotron/shared/backup/runner"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/manager"
@@ -44,15 +50,20 @@ type Options struct {
 	Manager *manager.Options
 	// JoinTimeout is how long a Machine may take to become a member of etcd.
 	JoinTimeout time.Duration
+	// Jobs contains the settings of backup Jobs.
+	Jobs runner.Options
 }
 
 // Main runs the manager with the given arguments until ctx is canceled.
 func Main(ctx context.Context, args []string) error {
+	if pod.Commands().Has(args) {
+		return pod.Commands().Run(ctx, args)
+	}
 	provider, err := Provider()
 	if err != nil {
 		return err
 	}
-	options := &Options{Manager: manager.NewOptions(controller.Kind)}
+	options := &Options{Manager: manager.NewOptions(controller.Kind, controller.BackupKind)}
 	return manager.Program{
 		Provider: provider, Options: options.Manager, AddFlags: options.addFlags, Check: options.check, Setup: options.setup,
 	}.Main(ctx, args)
@@ -62,6 +73,7 @@ func (o *Options) addFlags(flags *pflag.FlagSet) {
 	flags.DurationVar(&o.JoinTimeout, "join-timeout", state.DefaultJoinTimeout,
 		"Time that a provisioned Machine has to join the control plane before it is replaced. Increase it for machines "+
 			"that boot slowly, such as bare metal.")
+	o.Jobs.AddFlags(flags)
 }
 
 // Provider describes this provider.
@@ -75,7 +87,9 @@ func Provider() (manager.Provider, error) {
 		LeaderElectionID: ProviderName,
 		Label:            "control-plane-k0smotron-machines",
 		Scheme:           scheme,
-		CRDs:             manager.CRDs(controlplanev1.GroupVersion, "k0scontrolplanes", "k0scontrolplanetemplates"),
+		CRDs:             manager.CRDs(controlplanev1.GroupVersion, "k0scontrolplanes", "k0scontrolplanetemplates", "k0sbackups"),
+		Packed:           []manager.Packable{&corev1.Pod{}},
+		Cache:            map[client.Object]cache.ByObject{&corev1.Pod{}: {Label: runner.PodSelector()}},
 		Webhooks:         true,
 	}, nil
 }
@@ -85,10 +99,10 @@ func (o *Options) check() error {
 		return fmt.Errorf("--join-timeout is %s but must be %s or more, so that Machines have time to join",
 			o.JoinTimeout, minJoinTimeout)
 	}
-	return nil
+	return o.Jobs.Check()
 }
 
-func (o *Options) setup(_ context.Context, mgr ctrl.Manager) error {
+func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err := metrics.Setup(mgr, manager.Version(), newMetricsSource(mgr.GetCache(), o.Manager.WatchFilter)); err != nil {
 		return err
 	}
@@ -100,6 +114,13 @@ func (o *Options) setup(_ context.Context, mgr ctrl.Manager) error {
 		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(ProviderName), Timeout: workloadclient.Timeout,
 	})
 	reconciler := o.reconciler(mgr, workloadclient.New(connections, pool))
+	if reconciler.Image, err = o.Jobs.ManagerImage(ctx, mgr.GetAPIReader()); err != nil {
+		return err
+	}
+	backups := reconciler.Backups(queue.New(o.Jobs.MaxBackups))
+	if err := backups.SetupWithManager(mgr, o.Manager.Concurrency(controller.BackupKind)); err != nil {
+		return err
+	}
 	if err := (webhook.ControlPlane{Preview: reconciler.Preview}).SetupWithManager(mgr); err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ func startManager(b *testing.B) *program.Program {
 	require.NoError(b, err)
 	provider, err := app.Provider()
 	require.NoError(b, err)
-	manager := program.New(b, env, provider)
+	manager := program.New(b, env, provider, "--pod-image=example.org/manager:v1")
 	manager.Start(b, "../..")
 	return manager
 }

@@ -13,6 +13,8 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
+	"github.com/k0smotron/k0smotron/shared/backup/runner"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/metrics"
@@ -39,7 +41,13 @@ func (m metricsSource) Collect(ctx context.Context, scrape metrics.Scrape) error
 		return fmt.Errorf("listing control plane Machines: %w", err)
 	}
 	votes := etcdVotes(machines.Items)
-	summarize := func(_ metrics.Scrape, cluster *clusterv1.Cluster, c *controlplanev1.K0sControlPlane) metrics.Summary {
+	summarize := func(own metrics.Scrape, cluster *clusterv1.Cluster, c *controlplanev1.K0sControlPlane) metrics.Summary {
+		if c.Spec.Backup.Name() != "" {
+			// Without a readable catalog the database metrics are omitted. BackedUp reports the cause.
+			secret, _ := runner.FindCatalog(ctx, m.Cache, client.ObjectKeyFromObject(cluster))
+			stored, _ := catalog.Read(secret)
+			runner.Export(own, c.Status.Backup, stored.Database.Usage)
+		}
 		return metrics.Summary{
 			Version: c.Status.Version, DesiredVersion: c.Spec.Version, Etcd: votes[client.ObjectKeyFromObject(cluster)],
 			Desired: c.Spec.Replicas, Ready: c.Status.ReadyReplicas, UpToDate: c.Status.UpToDateReplicas,

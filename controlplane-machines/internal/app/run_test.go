@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 func TestRun(t *testing.T) { // Not parallel: it sets an environment variable.
 	provider, err := app.Provider()
 	require.NoError(t, err)
-	manager := program.New(t, env, provider)
+	manager := program.New(t, env, provider, "--pod-image=example.org/manager:v1")
 	manager.OwnedBy(t, "control-plane-other")
 	stop := manager.Run(t, app.Main)
 	manager.WaitForStatus(t, "/healthz", http.StatusOK)

@@ -143,7 +143,10 @@ const readTimeout = 20 * time.Second
 func (r *Reconciler) observe(ctx context.Context, o *observation) error {
 	bounded, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	if err := r.readOwnership(bounded, o); err != nil || !o.shouldReconcile() {
+	if err := r.readOwnership(bounded, o); err != nil {
+		return err
+	}
+	if err := r.readBackups(bounded, o); err != nil || !o.shouldReconcile() {
 		return err
 	}
 	if err := r.readInputs(bounded, o); err != nil {

@@ -32,7 +32,7 @@ func (r *Reconciler) Preview(ctx context.Context, before, after *controlplanev1.
 	case o.mode != decide.Manage:
 		return nil, errors.New(cmp.Or(o.Ownership.Message, "the control plane does not manage its Cluster yet"))
 	}
-	if err := reader.readInputs(ctx, o); err != nil {
+	if err := cmp.Or(reader.readBackups(ctx, o), reader.readInputs(ctx, o)); err != nil {
 		return nil, err
 	}
 	o.assumeReleases = true

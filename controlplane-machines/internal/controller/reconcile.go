@@ -90,6 +90,8 @@ type Reconciler struct {
 	Random io.Reader
 	// JoinTimeout is how long a Machine may take to become a member.
 	JoinTimeout time.Duration
+	// Image is the provider image, for the containers of Jobs.
+	Image string
 	// WatchFilter limits the controller to objects with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
 

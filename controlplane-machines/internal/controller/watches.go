@@ -32,6 +32,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
+	"github.com/k0smotron/k0smotron/shared/backup/runs"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -125,7 +126,7 @@ func (r *Reconciler) forWorker(ctx context.Context, object client.Object) []reco
 // forSecret maps a Secret to the control planes that maintain it.
 func (r *Reconciler) forSecret(ctx context.Context, object manager.Header) []reconcile.Request {
 	cluster, name := object.GetLabels()[clusterv1.ClusterNameLabel], object.GetName()
-	if !isCertificate(cluster, name) && name != contract.KubeconfigName(cluster) &&
+	if !isCertificate(cluster, name) && name != contract.KubeconfigName(cluster) && name != runs.CatalogName(cluster) &&
 		name != contract.JoinInfoName(cluster) && name != contract.RecoverySecretName(cluster) {
 		return nil
 	}

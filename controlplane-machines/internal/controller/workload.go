@@ -70,6 +70,7 @@ func (o *observation) buildState(joinTimeout time.Duration) state.History {
 		Infrastructure:  o.infrastructure,
 		HasCertificates: o.Pairs != nil,
 		Blockers:        o.blockers(),
+		Backups:         o.Backups.Catalog,
 		Workers:         o.workers,
 		ManagesEtcd:     o.managesEtcd(),
 		Workload:        o.k0s,

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/shared/backup/rollback"
 	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
@@ -112,7 +113,7 @@ func safetyChecks() Chain {
 		{
 			Name: "CreationBlocked", run: requireNoBlockers,
 			Prevents:    "a Machine is deleted although its replacement cannot be created",
-			WaitReasons: []string{ReasonCreationBlocked},
+			WaitReasons: []string{ReasonCreationBlocked, rollback.WaitingForBackupReason},
 		},
 	}
 }
@@ -253,11 +254,14 @@ func requireHealthyMembers(p *plan) *Action {
 // requireNoBlockers blocks the creation of Machines, and deletions that would need a replacement. Scaling down is
 // allowed.
 func requireNoBlockers(p *plan) *Action {
-	blockers := p.creationBlockers()
-	if len(blockers) == 0 || p.intent == noChange || p.intent == removeMachine && len(p.machines) > p.Replicas {
-		return nil
+	switch blockers := p.creationBlockers(); {
+	case p.intent == noChange || p.intent == removeMachine && len(p.machines) > p.Replicas:
+	case len(blockers) > 0:
+		return p.wait(ReasonCreationBlocked, "Cannot create or replace Machines: "+strings.Join(blockers, "; "))
+	case p.UpgradeBlocker != "":
+		return p.wait(rollback.WaitingForBackupReason, p.UpgradeBlocker)
 	}
-	return p.wait(ReasonCreationBlocked, "Cannot create or replace Machines: "+strings.Join(blockers, "; "))
+	return nil
 }
 
 func (p *plan) creationBlockers() []string {

@@ -25,6 +25,9 @@ func Preview(s *state.State, fieldsOf func(*state.Machine) []string) preview.Sum
 	if len(summary.Blockers) > 0 {
 		return summary
 	}
+	if s.UpgradeBlocker != "" {
+		summary.Actions = append(summary.Actions, "waits for a verified backup")
+	}
 	if missing := s.Replicas - len(p.machines); missing > 0 {
 		summary.Actions = append(summary.Actions, "adds "+countMachines(missing))
 	}

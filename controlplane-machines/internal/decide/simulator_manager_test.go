@@ -51,6 +51,7 @@ func (sim *simulator) objects(m management, workload *k0snode.Objects) state.Obj
 	o := state.Objects{
 		Now: at(sim.now), JoinTimeout: state.DefaultJoinTimeout, ControlPlane: m.cp, Cluster: sim.cluster,
 		HasCertificates: sim.certificates, Workers: sim.workers, ManagesEtcd: !sim.externalStorage, Workload: workload,
+		Backups: sim.backups,
 	}
 	if sim.inPlace() && !sim.noChecksum {
 		o.Checksums = map[string]state.Checksum{"amd64": {SHA256: "sum"}}

@@ -21,6 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/identity"
 )
@@ -62,6 +63,9 @@ type revision struct {
 
 // simulator is the complete state of a simulation.
 type simulator struct {
+	// backups is the catalog that the backup controller has written.
+	backups catalog.Catalog
+
 	profile
 
 	now     int

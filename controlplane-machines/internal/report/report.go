@@ -13,6 +13,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
@@ -63,6 +64,8 @@ type Input struct {
 	ConfigStatus clusterconfig.Status
 	// InitializationMessage explains why the cluster is not initialized yet.
 	InitializationMessage string
+	// Backups is nil if a read failed.
+	Backups *backup.Source
 	// Action is the decision of this reconcile. It is zero if the reconcile ended earlier.
 	Action decide.Action
 	// Failure is the error that ended the reconcile, if any.
@@ -70,10 +73,15 @@ type Input struct {
 }
 
 // SetStatus sets the replica counts, versions, selector and conditions on the control plane. While it is paused, only
-// the Paused condition is updated, unless the control plane is a copy.
+// the Paused condition and the backup status are updated, unless the control plane is a copy.
 func (in Input) SetStatus() {
 	if in.Cluster != nil {
 		conditions.Set(in.ControlPlane, controlplanev1.PausedCondition, in.paused())
+	}
+	if in.Backups != nil {
+		summary := in.Backups.Summary()
+		in.ControlPlane.Status.Backup = summary.Status()
+		conditions.Set(in.ControlPlane, controlplanev1.BackedUpCondition, summary.BackedUp())
 	}
 	if len(in.Paused) > 0 && in.Ownership.Reason != controlplanev1.CopiedReason {
 		return

@@ -17,6 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -40,6 +41,8 @@ type Objects struct {
 	HasCertificates bool
 	// Blockers are the reasons why no Machine can be created or replaced.
 	Blockers []string
+	// Backups is the backup catalog.
+	Backups catalog.Catalog
 	// ComponentFailure is set if the scheduler or the controller manager is not running.
 	ComponentFailure string
 	// Workers is the number of worker Machines or MachinePools. It is set only while the control plane is being deleted.
@@ -94,6 +97,8 @@ func Build(o Objects, history History) (State, History) {
 	}
 	s.DesiredVersion, _ = k0sversion.Parse(o.ControlPlane.Spec.Version)
 	s.VersionSkew = s.versionSkew()
+	s.UpgradeBlocker = Upgrade(desired.Params{ControlPlane: o.ControlPlane, Cluster: o.Cluster}, o.Machines).
+		Blocker(&o.Backups, o.Now)
 	o.addUpdates(&s, comparison)
 	next.digest = comparison.Digest
 	return s, next

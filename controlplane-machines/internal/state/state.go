@@ -56,6 +56,8 @@ type State struct {
 	DesiredVersion k0sversion.Version
 	// VersionSkew is the reason why spec.version cannot be rolled out, or "".
 	VersionSkew string
+	// UpgradeBlocker is set while a minor upgrade is waiting for its backup.
+	UpgradeBlocker string
 	// HasCertificates is true if all CAs exist and are valid.
 	HasCertificates bool
 	// Blockers are the reasons why no Machine can be created or replaced, such as a missing template.

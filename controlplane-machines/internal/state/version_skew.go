@@ -5,7 +5,11 @@ package state
 import (
 	"slices"
 
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
+	"github.com/k0smotron/k0smotron/shared/backup/rollback"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -59,4 +63,19 @@ func (o Objects) assumeReleases(s *State) {
 			m.Version = record.Version
 		}
 	}
+}
+
+// Upgrade returns the versions that determine whether a backup must precede the rollout of spec.version. The upgrade has
+// started once a Machine or an in-place update has the new minor version.
+func Upgrade(p desired.Params, machines []*clusterv1.Machine) rollback.Upgrade {
+	spec := &p.ControlPlane.Spec
+	if spec.Backup.Name() == "" || RecordedClusterUID(p.ControlPlane, p.Cluster) == "" {
+		return rollback.Upgrade{}
+	}
+	upgrade := rollback.Upgrade{Location: spec.Backup.Name(), Version: spec.Version, Annotations: p.ControlPlane.Annotations}
+	for _, machine := range machines {
+		version, _ := k0sversion.Parse(machine.Spec.Version)
+		upgrade.Deployed = max(upgrade.Deployed, version.Minor(), records.InPlace.Get(machine).Version.Minor())
+	}
+	return upgrade
 }

@@ -19,9 +19,11 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/webhook"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0ssamples"
 )
@@ -104,7 +106,10 @@ func effects(t *testing.T, before, after desired.Params) []string {
 		)
 		require.NoError(t, err)
 		s, _ := state.Build(state.Objects{Now: now, ControlPlane: p.ControlPlane, Cluster: p.Cluster}, state.History{})
+		job, err := (&backup.Source{Params: p}).ForRuns().Job(catalog.Run{Backup: "a"})
+		require.NoError(t, err)
 		return map[string][]any{
+			"Jobs":          {job},
 			"NewMachines":   {config, desired.Machine(p, desired.MachineOptions{}, "").Spec.InfrastructureRef},
 			"InPlace":       {desired.MachineInPlace(p, machine), desired.KubeconfigMetadata(p)},
 			"ClusterConfig": {configuration.ClusterWide},

@@ -10,6 +10,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/backup"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -58,6 +59,8 @@ func validateTemplate(before, after *controlplanev1.K0sControlPlaneTemplate) err
 			current.Spec.Konnectivity,
 			current.Spec.K0sConfigSpec,
 		)...)
+	errs = append(errs, backup.Validate(field.NewPath("spec", "template", "spec"),
+		current.Spec.Backup, current.Spec.Jobs, current.Spec.K0sConfigSpec)...)
 	return invalid("K0sControlPlaneTemplate", after.Name, errs)
 }
 

@@ -25,6 +25,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
@@ -116,6 +117,7 @@ func (ControlPlane) ValidateCreate(
 	}
 	var none controlplanev1.K0sControlPlaneSpec
 	errs = append(errs, validateMetadata(metadataOf(none), metadataOf(controlPlane.Spec))...)
+	errs = append(errs, validateBackup(controlPlane.Spec)...)
 	errs = append(errs, validateInstall(none, controlPlane.Spec)...)
 	errs = append(errs,
 		validateKonnectivity(field.NewPath("spec"), controlPlane.Spec.Konnectivity, controlPlane.Spec.K0sConfigSpec)...)
@@ -133,6 +135,9 @@ func (ControlPlane) ValidateUpdate(
 		previous.KineDataSourceSecret == current.KineDataSourceSecret
 	sameVersion := before.Spec.Version == after.Spec.Version
 	otherErrs := validateMetadata(metadataOf(before.Spec), metadataOf(after.Spec))
+	if !equality.Semantic.DeepEqual(before.Spec, after.Spec) {
+		otherErrs = append(otherErrs, validateBackup(after.Spec)...)
+	}
 	otherErrs = append(otherErrs, validateInstall(before.Spec, after.Spec)...)
 	otherErrs = append(otherErrs, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, current)...)
 	if sameDocument && sameVersion && before.DesiredReplicas() == after.DesiredReplicas() {
@@ -156,6 +161,10 @@ func (ControlPlane) ValidateUpdate(
 func specWarnings(controlPlane *controlplanev1.K0sControlPlane) admission.Warnings {
 	return slices.Concat(
 		konnectivityWarnings(controlPlane), inPlaceWarnings(controlPlane), containerdWarnings(controlPlane.Spec))
+}
+
+func validateBackup(spec controlplanev1.K0sControlPlaneSpec) field.ErrorList {
+	return backup.Validate(field.NewPath("spec"), spec.Backup, spec.Jobs, spec.K0sConfigSpec)
 }
 
 func replicasPath() *field.Path { return field.NewPath("spec", "replicas") }

@@ -9,7 +9,7 @@
 API version: `{{ .GroupVersionString }}`. Fields are optional unless marked as required. Admission also enforces rules that are not
 listed here; check a manifest with `kubectl apply --dry-run=server`.
 {{ range .SortedTypes }}{{ if .GVK }}{{ template "type" . }}{{ end }}{{ end }}
-{{- range .SortedTypes }}{{ if and (not .GVK) .References }}{{ template "type" . }}{{ end }}{{ end }}
+{{- range .SortedTypes }}{{ if and (not .GVK) (or .References (contains "/k0smotron/shared/" .Package)) }}{{ template "type" . }}{{ end }}{{ end }}
 {{- end }}
 {{- end -}}
 
@@ -48,6 +48,7 @@ listed here; check a manifest with `kubectl apply --dry-run=server`.
 {{- else if hasPrefix "*" .String }}{{ template "link" .UnderlyingType }}
 {{- else if not .Package }}{{ .Name }}
 {{- else if contains (markdownTemplateValue "module") .Package }}[{{ .Name }}](#{{ lower .Name }})
+{{- else if contains "/k0smotron/shared/backup/" .Package }}[{{ .Name }}](backup.md#{{ lower .Name }})
 {{- else if contains "/k0smotron/bootstrap/" .Package }}[{{ .Name }}](bootstrap.md#{{ lower .Name }})
 {{- else }}[{{ .Name }}](https://pkg.go.dev/{{ .Package }}#{{ .Name }})
 {{- end }}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/shared/backup/schedule"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -40,6 +41,15 @@ type Catalog struct {
 	Aborted Run `json:"aborted,omitzero"`
 	// Waiting explains why a run that is due must wait for the Jobs of other clusters.
 	Waiting string `json:"waiting,omitempty"`
+	// Database is set only for a control plane on Machines, whose database the Jobs measure.
+	Database Database `json:"database,omitzero"`
+}
+
+// Database is the last known size of the database.
+type Database struct {
+	Usage etcddb.Usage `json:"usage,omitzero"`
+	// Run is the ID of the last run whose maintenance was reported.
+	Run string `json:"run"`
 }
 
 // Destination is a directory in a volume or bucket.

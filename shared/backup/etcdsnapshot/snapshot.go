@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/snapshot"
 	"go.uber.org/zap"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/clock"
 
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
@@ -174,7 +175,8 @@ func ReadPair(dir string, purpose pki.Purpose) (pki.Pair, error) {
 	if err := errors.Join(certErr, keyErr); err != nil {
 		return pki.Pair{}, fmt.Errorf("reading key pair %q: %w", purpose, err)
 	}
-	return pki.Pair{Cert: cert, Key: key}, nil
+	// The files may be a mounted CA Secret with a chain.
+	return pki.PairOf(purpose, &corev1.Secret{Data: map[string][]byte{pki.CertKey: cert, pki.PrivateKeyKey: key}}), nil
 }
 
 // SyncDir flushes a directory's entries to disk.

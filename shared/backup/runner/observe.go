@@ -59,6 +59,13 @@ func FindCatalog(ctx context.Context, reader client.Reader, cluster client.Objec
 	return secret, err
 }
 
+func (r *Runner) ownCatalog(ctx context.Context, reader client.Reader) (secret *corev1.Secret, err error) {
+	if r.Cluster == nil || r.Cluster.Spec.ControlPlaneRef.Kind == r.ControlPlaneKind {
+		secret, err = FindCatalog(ctx, reader, r.State.Cluster)
+	}
+	return secret, err
+}
+
 // ReadObjects reads the cluster's backup requests and its catalog Secret from the cache. list is an empty list.
 func (r *Runner) ReadObjects(ctx context.Context, list client.ObjectList) error {
 	b := r.State
@@ -74,16 +81,16 @@ func (r *Runner) ReadObjects(ctx context.Context, list client.ObjectList) error 
 		}
 	}
 	slices.SortFunc(b.Objects, func(x, y runs.Object) int { return ByAge(x, y) })
-	b.CatalogSecret, err = FindCatalog(ctx, r.Cache, b.Cluster)
+	b.CatalogSecret, err = r.ownCatalog(ctx, r.Cache)
 	return err
 }
 
 // ReadCatalog reads the current catalog, and sets Inactive for the causes that apply to all providers. controlPlane has
-// no name if the Cluster has no control plane of the given kind.
-func (r *Runner) ReadCatalog(ctx context.Context, controlPlane client.Object, kind string) (err error) {
+// no name if the Cluster has no control plane of this provider.
+func (r *Runner) ReadCatalog(ctx context.Context, controlPlane client.Object) (err error) {
 	b := r.State
 	// A stale catalog could repeat a finished backup or recreate the object of an expired one.
-	if b.CatalogSecret, err = FindCatalog(ctx, r.Live, b.Cluster); err != nil {
+	if b.CatalogSecret, err = r.ownCatalog(ctx, r.Live); err != nil {
 		return err
 	}
 	switch b.Stored, b.CatalogErr = catalog.Read(b.CatalogSecret); {
@@ -92,7 +99,7 @@ func (r *Runner) ReadCatalog(ctx context.Context, controlPlane client.Object, ki
 	case r.Cluster == nil || !r.Cluster.DeletionTimestamp.IsZero():
 		b.Inactive = "Cluster " + b.Cluster.Name + " does not exist or is being deleted"
 	case controlPlane.GetName() == "":
-		b.Inactive = "Cluster " + b.Cluster.Name + " has no " + kind
+		b.Inactive = "Cluster " + b.Cluster.Name + " has no " + r.ControlPlaneKind
 	case len(contract.PauseCauses(r.Cluster, controlPlane)) > 0:
 		b.Inactive = "reconciliation is paused"
 	}

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/util/workqueue"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -37,6 +38,8 @@ type Runner struct {
 	Slots       *queue.Queue
 
 	State *runs.State
+	// ControlPlaneKind is the provider's kind. The catalogs of Clusters with another kind belong to the other provider.
+	ControlPlaneKind string
 	// Cluster is nil if it does not exist.
 	Cluster *clusterv1.Cluster
 	// JobOwner replaces the Cluster as the owner of Jobs that run in another cluster.
@@ -58,6 +61,12 @@ func Watch(mgr ctrl.Manager, b *ctrl.Builder, slots *queue.Queue) {
 		slots.OnOffer(func(cluster client.ObjectKey) { q.Add(ctrl.Request{NamespacedName: cluster}) })
 		return nil
 	}))
+}
+
+// PodSelector matches the pods of backup and restore Jobs.
+func PodSelector() labels.Selector {
+	selector, _ := labels.Parse(contract.RoleLabel + " in (" + runs.Role + "," + runs.RestoreRole + ")") // A valid constant.
+	return selector
 }
 
 func forChild(_ context.Context, object manager.Header) []ctrl.Request {

@@ -33,6 +33,7 @@ func (d *decider) collectResult() bool {
 	run, last := &d.Catalog.Run, steps.Attempt{}
 	for i := range d.Pods {
 		last = steps.AttemptOf(&d.Pods[i])
+		d.recordMaintenance(&d.Pods[i])
 		if listing, ok := listingOf(&d.Pods[i]); ok {
 			d.recordListing(listing)
 			d.endRun("the check has finished")

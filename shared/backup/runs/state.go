@@ -4,6 +4,8 @@
 package runs
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
@@ -16,6 +18,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/identity"
+	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 // Values of [contract.RoleLabel].
@@ -100,4 +104,10 @@ type State struct {
 	JobWarning string
 	// JobUnknown is true if the Job is on a remote host and was not read.
 	JobUnknown bool
+}
+
+// Dir returns the directory for a cluster's snapshots. It is unchanged after a move or a management cluster restore. A
+// reinitialized cluster, or a copy with other CAs or another address, has its own and cannot prune the original's.
+func Dir(cluster types.NamespacedName, id identity.Record) string {
+	return fmt.Sprintf("%s/%.5x", cluster, sha256.Sum256(fmt.Appendln(nil, id.Storage, id.Keys[pki.KubernetesCA], id.Endpoint.Host)))
 }

@@ -5,6 +5,7 @@ package steps
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/k0smotron/k0smotron/shared/command"
 )
 
 // Deadlines of the Jobs. They are enough for the largest database.
@@ -61,4 +64,22 @@ func (b Builder) podAnnotations(inherited map[string]string) map[string]string {
 			strings.HasPrefix(key, corev1.DeprecatedAppArmorBetaContainerAnnotationKeyPrefix)
 	})
 	return annotations
+}
+
+// BindToNamespace prevents a pod from starting in another namespace, without any help from the manager. The first
+// container that runs the provider image performs the check.
+func BindToNamespace(namespace string, pod *corev1.PodSpec) {
+	containers := slices.Concat(pod.InitContainers, pod.Containers)
+	first := slices.IndexFunc(containers, func(c corev1.Container) bool {
+		return len(c.Command) > 0 && slices.Contains([]string{"/manager", "/sidecar", "/bucket"}, c.Command[0])
+	})
+	isHash := func(variable corev1.EnvVar) bool { return variable.Name == command.EnvNamespaceHash }
+	if first < 0 || slices.ContainsFunc(containers[first].Env, isHash) {
+		return
+	}
+	own := &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{APIVersion: "v1", FieldPath: "metadata.namespace"}}
+	containers[first].Env = append(slices.Clone(containers[first].Env),
+		corev1.EnvVar{Name: command.EnvNamespace, ValueFrom: own},
+		corev1.EnvVar{Name: command.EnvNamespaceHash, Value: command.NamespaceHash(namespace)})
+	copy(pod.Containers, containers[copy(pod.InitContainers, containers):])
 }

@@ -12,20 +12,19 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/spf13/pflag"
-	"go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"k8s.io/klog/v2"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
+	"github.com/k0smotron/k0smotron/shared/etcddb/maintenance"
 )
 
 const (
@@ -35,8 +34,6 @@ const (
 	listTimeout = time.Second
 	// checksPerDefrag limits routine defragmentation to once per hour.
 	checksPerDefrag = 360
-	// maintenanceTimeout is long enough to defragment the largest database.
-	maintenanceTimeout = 10 * time.Minute
 )
 
 func maintainCommand(flags *pflag.FlagSet) func(context.Context) error {
@@ -63,8 +60,8 @@ func maintainCommand(flags *pflag.FlagSet) func(context.Context) error {
 // Maintainer defragments the database of one etcd member when needed, clears the NOSPACE alarm once space is available,
 // and reports the member's status over HTTP.
 type Maintainer struct {
-	client   *clientv3.Client
-	member   clientv3.Maintenance
+	maintenance.Member
+
 	tls      *tls.Config
 	report   atomic.Pointer[etcd.Report]
 	usage    atomic.Value // etcd.Usage
@@ -81,11 +78,7 @@ func NewMaintainer(endpoint, pkiDir string) (*Maintainer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connecting to etcd: %w", err)
 	}
-	// The default maintenance client would open a new connection for each request.
-	remote := etcdserverpb.NewMaintenanceClient(client.ActiveConnection())
-	maintainer := &Maintainer{
-		client: client, member: clientv3.NewMaintenanceFromMaintenanceClient(remote, client), tls: config.TLS,
-	}
+	maintainer := &Maintainer{Member: maintenance.For(client), tls: config.TLS}
 	maintainer.report.Store(&etcd.Report{})
 	return maintainer, nil
 }
@@ -121,7 +114,7 @@ func EtcdConfig(endpoint, pkiDir string) (clientv3.Config, error) {
 // Report returns the result of the last successful Check.
 func (m *Maintainer) Report() etcd.Report { return *m.report.Load() }
 
-func (m *Maintainer) close() { _ = m.client.Close() }
+func (m *Maintainer) close() { _ = m.Client.Close() }
 
 // run starts at a random offset in the hourly cycle, so that members started together do not defragment at the same time.
 func (m *Maintainer) run(ctx context.Context) {
@@ -148,11 +141,11 @@ func (m *Maintainer) run(ctx context.Context) {
 func (m *Maintainer) TransferLeadership(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	status, err := m.status(ctx)
+	status, err := m.Status(ctx)
 	if err != nil || status.Leader != status.Header.MemberId {
 		return err
 	}
-	list, err := m.client.MemberList(ctx, clientv3.WithSerializable())
+	list, err := m.Client.MemberList(ctx, clientv3.WithSerializable())
 	if err != nil {
 		return err
 	}
@@ -162,106 +155,27 @@ func (m *Maintainer) TransferLeadership(ctx context.Context) error {
 		}
 		dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: listTimeout / 3}, Config: m.tls}
 		if conn, err := dialer.DialContext(ctx, "tcp", strings.TrimPrefix(other.PeerURL, "https://")); err == nil {
-			_, err = m.member.MoveLeader(ctx, other.ID)
+			_, err = m.API.MoveLeader(ctx, other.ID)
 			return errors.Join(err, conn.Close())
 		}
 	}
 	return nil
 }
 
-// Defragment defragments the database if [etcd.Usage.Fragmented] is true.
-func (m *Maintainer) Defragment(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
-	defer cancel()
-	status, err := m.status(ctx)
-	if err != nil || !usageOf(status).Fragmented() {
-		return err
-	}
-	_, err = m.member.Defragment(ctx, "")
-	return err
-}
-
 // Check updates the report. If the NOSPACE alarm is active, it first tries to reclaim space.
 func (m *Maintainer) Check(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, maintenance.Timeout)
 	defer cancel()
-	status, err := m.status(ctx)
-	if err == nil && alarmOf(status) == etcd.AlarmNoSpace {
-		status, err = m.reclaimSpace(ctx, status.Header)
+	status, err := m.Status(ctx)
+	if err == nil && maintenance.AlarmOf(status) == etcddb.AlarmNoSpace {
+		status, err = m.ReclaimSpace(ctx, status.Header)
 	}
 	if err != nil {
 		return err
 	}
-	m.usage.Store(usageOf(status))
-	m.report.Store(&etcd.Report{Alarm: alarmOf(status), FullPercent: usageOf(status).FullPercent(m.Report().FullPercent)})
+	m.usage.Store(maintenance.UsageOf(status))
+	m.report.Store(&etcd.Report{Alarm: maintenance.AlarmOf(status), FullPercent: maintenance.UsageOf(status).FullPercent(m.Report().FullPercent)})
 	return nil
-}
-
-// reclaimSpace compacts and defragments a full database, and disarms the alarm if enough space is free. The API server
-// cannot compact a full database, because its compactor needs to write.
-func (m *Maintainer) reclaimSpace(
-	ctx context.Context, at *etcdserverpb.ResponseHeader,
-) (*clientv3.StatusResponse, error) {
-	_, err := m.client.Compact(ctx, at.Revision, clientv3.WithCompactPhysical())
-	if err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
-		return nil, fmt.Errorf("compacting: %w", err)
-	}
-	if err := m.Defragment(ctx); err != nil {
-		return nil, fmt.Errorf("defragmenting: %w", err)
-	}
-	status, err := m.status(ctx)
-	if err != nil || !usageOf(status).HasFreeSpace() {
-		return status, err
-	}
-	if err := m.disarm(ctx, at.MemberId); err != nil {
-		return nil, fmt.Errorf("disarming the alarm: %w", err)
-	}
-	return m.status(ctx)
-}
-
-// disarm clears the NOSPACE alarms of this member and of members that no longer exist, for example after a restore.
-func (m *Maintainer) disarm(ctx context.Context, own uint64) error {
-	alarms, err := m.member.AlarmList(ctx)
-	if err != nil {
-		return err
-	}
-	list, err := m.client.MemberList(ctx)
-	if err != nil {
-		return err
-	}
-	for _, alarm := range alarms.Alarms {
-		ofOtherMember := alarm.MemberID != own && slices.ContainsFunc(list.Members, func(member *etcdserverpb.Member) bool {
-			return member.ID == alarm.MemberID
-		})
-		if ofOtherMember || alarm.Alarm != etcdserverpb.AlarmType_NOSPACE {
-			continue
-		}
-		if _, err := m.member.AlarmDisarm(ctx, (*clientv3.AlarmMember)(alarm)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (m *Maintainer) status(ctx context.Context) (*clientv3.StatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	return m.member.Status(ctx, "")
-}
-
-func usageOf(status *clientv3.StatusResponse) etcd.Usage {
-	return etcd.Usage{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota}
-}
-
-// alarmOf reads the alarm from the status, because AlarmList would cause a Raft write.
-func alarmOf(status *clientv3.StatusResponse) string {
-	problems := strings.Join(status.Errors, " ")
-	for _, alarm := range []string{etcd.AlarmCorrupt, etcd.AlarmNoSpace} {
-		if strings.Contains(problems, alarm) {
-			return alarm
-		}
-	}
-	return ""
 }
 
 // ServeHTTP serves the current [etcd.Report] as JSON.
@@ -285,8 +199,8 @@ func (m *Maintainer) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 func (m *Maintainer) members(ctx context.Context) ([]etcd.Member, uint64) {
 	list, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	listed, err := m.client.MemberList(list)
-	status, statusErr := m.status(ctx)
+	listed, err := m.Client.MemberList(list)
+	status, statusErr := m.Status(ctx)
 	switch {
 	case statusErr != nil:
 		return nil, 0

@@ -18,6 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/etcds"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
 )
 
 // member wraps a real etcd process.
@@ -73,7 +74,7 @@ func TestMaintainer_ClearsAlarmOnceSpaceIsFree(t *testing.T) {
 		written = m.fill(written)
 		require.NoError(t, maintainer.Check(t.Context()))
 	}
-	assert.Equal(t, etcd.AlarmNoSpace, maintainer.Report().Alarm)
+	assert.Equal(t, etcddb.AlarmNoSpace, maintainer.Report().Alarm)
 	assert.GreaterOrEqual(t, maintainer.Report().FullPercent, 80)
 	require.ErrorIs(t, m.write("more"), rpctypes.ErrNoSpace, "nothing was deleted")
 
@@ -138,7 +139,7 @@ func TestMaintainCommand_ServesReport(t *testing.T) {
 		report := reported(t, "http://"+address)
 		known := len(report.Members) == 1 && report.Members[0].Leader && report.Members[0].Name == "m" &&
 			report.Usage.Quota == 16<<20
-		return known && (report.Alarm == etcd.AlarmNoSpace || report.FullPercent > 0) // Defragmentation may clear the alarm.
+		return known && (report.Alarm == etcddb.AlarmNoSpace || report.FullPercent > 0) // Defragmentation may clear the alarm.
 	}, 30*time.Second, 50*time.Millisecond)
 }
 

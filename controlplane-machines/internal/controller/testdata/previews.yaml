@@ -9,6 +9,16 @@ Settings:
     - version: v1.36.3-k0s.2
     - rollout: {after: "2020-01-01T00:00:00Z"}
     - rollout: {before: {certificatesExpiryDays: 30}}
+    - backup: {bucket: {url: "s3://a", secretName: a}, serviceAccount: a, schedule: "@daily", keep: 1, keepDays: 1, checkIntervalSeconds: 60}
+    - backup: {bucket: null, claimName: a}
+    - backup: null
+    - jobs:
+        etcdImage: mirror/etcd
+        resources: {limits: {cpu: 500m}}
+        podMetadata: {labels: {a: b}, annotations: {a: b}}
+        nodeSelector: {pool: a}
+        tolerations: [{operator: Exists}]
+        priorityClassName: a
     - remediation: {maxRetry: 2}
     - remediation: {retryPeriodSeconds: 60}
     - remediation: {minHealthyPeriodSeconds: 60}

@@ -14,6 +14,20 @@ version:
   - v1.36.4+k0s.0
   - v1.36.5
   invalid: [v1.30.0]
+backup:
+  effects: [Jobs]
+  valid:
+  - {bucket: {url: "s3://a", secretName: a}, schedule: "@daily"}
+  - {bucket: {url: "s3://a", secretName: a}, keep: 3}
+  - {bucket: {url: "s3://a", secretName: a}, keep: 3, serviceAccount: a}
+  invalid: [{claimName: a}, {bucket: {url: "s3://a", secretName: a}, schedule: daily}]
+jobs:
+  effects: [Jobs]
+  valid:
+  - {etcdImage: mirror/etcd}
+  - {etcdImage: mirror/etcd, nodeSelector: {pool: a}}
+  - {resources: {limits: {cpu: 500m}}}
+  invalid: [{etcdImage: a b}, {podMetadata: {labels: {a: b c}}}]
 updateStrategy:
   effects: [Decisions]
   valid:

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package etcd_test
+package etcddb_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 func TestUsage(t *testing.T) {
@@ -31,7 +32,7 @@ func TestUsage(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			usage := etcd.Usage{File: tc.file * mebibyte, InUse: tc.inUse * mebibyte, Quota: tc.quota * mebibyte}
+			usage := etcddb.Usage{File: tc.file * mebibyte, InUse: tc.inUse * mebibyte, Quota: tc.quota * mebibyte}
 			assert.Equal(t, tc.fragmented, usage.Fragmented())
 			assert.Equal(t, tc.hasFreeSpace, usage.HasFreeSpace())
 			assert.Equal(t, tc.full, usage.FullPercent(0))
@@ -51,7 +52,14 @@ func TestFullPercent_DoesNotFlap(t *testing.T) {
 		inUse int64
 		want  int
 	}{{79, 0}, {80, 80}, {79, 80}, {76, 80}, {80, 80}, {90, 90}, {86, 90}, {84, 80}, {74, 0}, {79, 0}, {95, 90}, {10, 0}} {
-		full = etcd.Usage{InUse: step.inUse, Quota: 100}.FullPercent(full)
+		full = etcddb.Usage{InUse: step.inUse, Quota: 100}.FullPercent(full)
 		assert.Equal(t, step.want, full, "%d %%", step.inUse)
 	}
+}
+
+func TestMaintenance_Format(t *testing.T) {
+	t.Parallel()
+	testenv.GoldenRecord(t, etcddb.MaintenanceFormat(), etcddb.Maintenance{
+		Usage: etcddb.Usage{File: 2, InUse: 1, Quota: 3}, Defragmented: []string{"a"}, Problem: "b is unreachable",
+	})
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package app
+package runner
 
 import (
 	"testing"
@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 )
 
@@ -44,7 +43,7 @@ func TestOptions_FindsManagerImage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("POD_NAME", tc.name)
 			t.Setenv("POD_NAMESPACE", tc.namespace)
-			image, err := tc.options.image(t.Context(), fake.NewClientBuilder().WithObjects(tc.pod).Build())
+			image, err := tc.options.ManagerImage(t.Context(), fake.NewClientBuilder().WithObjects(tc.pod).Build())
 			if tc.wantErr != "" {
 				require.ErrorContains(t, err, tc.wantErr)
 				return
@@ -52,27 +51,5 @@ func TestOptions_FindsManagerImage(t *testing.T) {
 			require.NoError(t, err)
 			assert.Equal(t, tc.want, image)
 		})
-	}
-}
-
-// A random order would change the pod template with every restart of the manager.
-func TestOptions_SortsPodEnv(t *testing.T) {
-	t.Parallel()
-	options := Options{PodEnv: map[string]string{"B": "2", "A": "1", "C": "3"}}
-	want := []corev1.EnvVar{{Name: "A", Value: "1"}, {Name: "B", Value: "2"}, {Name: "C", Value: "3"}}
-	for range 20 {
-		assert.Equal(t, want, options.env())
-	}
-	assert.Empty(t, (&Options{}).env())
-}
-
-func TestProvider_RestrictsCacheByRole(t *testing.T) {
-	t.Parallel()
-	provider, err := Provider()
-	require.NoError(t, err)
-	require.Len(t, provider.Cache, 2, "Pods and PersistentVolumeClaims")
-	for _, restriction := range provider.Cache {
-		assert.True(t, restriction.Label.Matches(labels.Set{"k0smotron.io/role": "controlplane"}))
-		assert.False(t, restriction.Label.Matches(labels.Set{"app": "something"}))
 	}
 }
