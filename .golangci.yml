@@ -160,6 +160,7 @@ linters:
             - "**/internal/decide/**"
             - "**/internal/report/**"
             - "**/internal/records/**"
+            - "**/internal/restore/**"
             - "**/internal/plan/**"
             - "**/internal/endpoint/*.go"
             - "**/internal/remotehost/*.go"

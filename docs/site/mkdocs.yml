@@ -99,6 +99,7 @@ nav:
     - In-place upgrades: machines/in-place.md
     - machines/backup.md
     - machines/deletion.md
+    - machines/restore.md
     - machines/etcd.md
     - machines/safety.md
     - machines/controllers-without-a-node.md

@@ -55,6 +55,23 @@ func (s SecondaryLab) StartBucket(t *testing.T) string {
 func (l *Lab) startBucket(t *testing.T, program, address string) string {
 	t.Helper()
 	const name = s3Bucket
+	secret := rand.String(20)
+	l.startS3(t, program, address, secret)
+	key, err := age.GenerateX25519Identity()
+	require.NoError(t, err)
+	l.Kubectl(t, "delete", "secret", name, "--ignore-not-found")
+	l.Kubectl(t, "create", "secret", "generic", name, "--from-literal=encryption-key="+key.String(),
+		"--from-literal=AWS_ACCESS_KEY_ID=lab", "--from-literal=AWS_SECRET_ACCESS_KEY="+secret)
+	return bucketSpec(address, name)
+}
+
+func bucketSpec(address, secretName string) string {
+	return `{"url":"s3://` + s3Bucket + `?region=us-east-1&use_path_style=true&endpoint=http://` + address +
+		`","secretName":"` + secretName + `"}`
+}
+
+func (l *Lab) startS3(t *testing.T, program, address, secret string) {
+	t.Helper()
 	ctx := context.WithoutCancel(t.Context())
 	if !KeepClusters() {
 		require.NoError(t, l.removeProgram(ctx, program))
@@ -62,8 +79,8 @@ func (l *Lab) startBucket(t *testing.T, program, address string) string {
 	}
 	dir, err := command.Output(ctx, filepath.Join(l.Paths.Repo, ".github", "tools", "build"), "binaries", s3Program)
 	require.NoError(t, err)
-	data, secret := filepath.Join(l.Paths.State, program), rand.String(20)
-	require.NoError(t, os.MkdirAll(filepath.Join(data, name), 0o700))
+	data := filepath.Join(l.Paths.State, program)
+	require.NoError(t, os.MkdirAll(filepath.Join(data, s3Bucket), 0o700))
 	require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: program, Args: []string{
 		filepath.Join(
 			strings.TrimSpace(dir),
@@ -75,13 +92,7 @@ func (l *Lab) startBucket(t *testing.T, program, address string) string {
 		"posix",
 		data,
 	}}))
-	key, err := age.GenerateX25519Identity()
-	require.NoError(t, err)
-	l.Kubectl(t, "delete", "secret", name, "--ignore-not-found")
-	l.Kubectl(t, "create", "secret", "generic", name, "--from-literal=encryption-key="+key.String(),
-		"--from-literal=AWS_ACCESS_KEY_ID=lab", "--from-literal=AWS_SECRET_ACCESS_KEY="+secret)
 	Eventually(t, time.Minute, func() error { return command.Run(ctx, "curl", "--silent", "http://"+address) })
-	return `{"url":"s3://` + name + `?region=us-east-1&use_path_style=true&endpoint=http://` + address + `","secretName":"` + name + `"}`
 }
 
 // BucketFile returns the host path of an encrypted snapshot in the bucket.

@@ -12,6 +12,10 @@ const (
 	MachinesMissing = BaseURL + "disaster-recovery/#controllers-without-machines"
 	// MachinesCopied explains how to remove or activate a copy of a control plane in another namespace.
 	MachinesCopied = BaseURL + "disaster-recovery/#copies-of-a-cluster-on-machines"
+	// MachinesRestore explains what to do if a restore does not complete.
+	MachinesRestore = BaseURL + "machines/restore/#troubleshooting"
+	// MachinesFencing explains how to stop controllers whose hosts outlive their Machines.
+	MachinesFencing = BaseURL + "machines/restore/#manual-fencing"
 	// MachinesDeletion explains how to delete, rename and recreate a K0sControlPlane.
 	MachinesDeletion = BaseURL + "machines/deletion/#deleting-a-k0scontrolplane"
 )

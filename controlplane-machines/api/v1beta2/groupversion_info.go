@@ -29,6 +29,7 @@ var (
 func addKnownTypes(scheme *runtime.Scheme) error {
 	scheme.AddKnownTypes(GroupVersion,
 		&K0sControlPlane{}, &K0sControlPlaneList{},
+		&K0sRestore{}, &K0sRestoreList{},
 		&K0sBackup{}, &K0sBackupList{},
 		&K0sControlPlaneTemplate{}, &K0sControlPlaneTemplateList{},
 	)

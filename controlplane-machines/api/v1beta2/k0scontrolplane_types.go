@@ -75,6 +75,10 @@ type K0sControlPlaneSpec struct {
 	// +optional
 	Backup backupv1.BackupSpec `json:"backup,omitempty,omitzero"`
 
+	// restoreFrom starts a new cluster from a snapshot. It has no effect once the cluster is initialized.
+	// +optional
+	RestoreFrom RestoreFromSpec `json:"restoreFrom,omitempty,omitzero"`
+
 	// jobs configures the pods in the management cluster that take, check and restore snapshots.
 	// +optional
 	Jobs JobsSpec `json:"jobs,omitempty,omitzero"`

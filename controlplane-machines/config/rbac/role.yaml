@@ -8,6 +8,7 @@ rules:
   - ""
   resources:
   - configmaps
+  - pods/log
   verbs:
   - get
 - apiGroups:
@@ -128,12 +129,14 @@ rules:
   resources:
   - k0sbackups/status
   - k0scontrolplanes/status
+  - k0srestores/status
   verbs:
   - patch
 - apiGroups:
   - controlplane.cluster.x-k8s.io
   resources:
   - k0scontrolplanes
+  - k0srestores
   verbs:
   - get
   - list

@@ -90,3 +90,22 @@ webhooks:
     resources:
     - k0scontrolplanetemplates
   sideEffects: None
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: webhook-service
+      namespace: system
+      path: /validate-controlplane-cluster-x-k8s-io-v1beta2-k0srestore
+  failurePolicy: Ignore
+  name: validate.k0srestore.controlplane.cluster.x-k8s.io
+  rules:
+  - apiGroups:
+    - controlplane.cluster.x-k8s.io
+    apiVersions:
+    - v1beta2
+    operations:
+    - CREATE
+    resources:
+    - k0srestores
+  sideEffects: None

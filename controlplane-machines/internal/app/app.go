@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -87,7 +88,7 @@ func Provider() (manager.Provider, error) {
 		LeaderElectionID: ProviderName,
 		Label:            "control-plane-k0smotron-machines",
 		Scheme:           scheme,
-		CRDs:             manager.CRDs(controlplanev1.GroupVersion, "k0scontrolplanes", "k0scontrolplanetemplates", "k0sbackups"),
+		CRDs:             manager.CRDs(controlplanev1.GroupVersion, "k0scontrolplanes", "k0scontrolplanetemplates", "k0sbackups", "k0srestores"),
 		Packed:           []manager.Packable{&corev1.Pod{}},
 		Cache:            map[client.Object]cache.ByObject{&corev1.Pod{}: {Label: runner.PodSelector()}},
 		Webhooks:         true,
@@ -117,11 +118,15 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if reconciler.Image, err = o.Jobs.ManagerImage(ctx, mgr.GetAPIReader()); err != nil {
 		return err
 	}
+	if reconciler.Logs, err = logReader(mgr); err != nil {
+		return err
+	}
 	backups := reconciler.Backups(queue.New(o.Jobs.MaxBackups))
 	if err := backups.SetupWithManager(mgr, o.Manager.Concurrency(controller.BackupKind)); err != nil {
 		return err
 	}
-	if err := (webhook.ControlPlane{Preview: reconciler.Preview}).SetupWithManager(mgr); err != nil {
+	webhooks := webhook.ControlPlane{Preview: reconciler.Preview, PreviewRestore: reconciler.PreviewRestore}
+	if err := webhooks.SetupWithManager(mgr); err != nil {
 		return err
 	}
 	return reconciler.SetupWithManager(mgr, connections, o.Manager.Concurrency(controller.Kind))
@@ -149,4 +154,14 @@ func (o *Options) reconciler(mgr ctrl.Manager, workloads controller.Workloads) *
 		JoinTimeout: o.JoinTimeout,
 		WatchFilter: o.Manager.WatchFilter,
 	}
+}
+
+func logReader(mgr ctrl.Manager) (controller.LogReader, error) {
+	core, err := typedcorev1.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
+	if err != nil {
+		return nil, fmt.Errorf("creating the client for pod logs: %w", err)
+	}
+	return func(ctx context.Context, key client.ObjectKey, options *corev1.PodLogOptions) ([]byte, error) {
+		return core.Pods(key.Namespace).GetLogs(key.Name, options).DoRaw(ctx)
+	}, nil
 }

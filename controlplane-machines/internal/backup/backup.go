@@ -7,6 +7,7 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/restore"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/runs"
@@ -41,6 +43,8 @@ type Source struct {
 	// Catalog and CatalogErr are the results of [catalog.Read].
 	Catalog    catalog.Catalog
 	CatalogErr error
+	// Restore is the restore in progress, or the zero value.
+	Restore restore.Operation
 }
 
 // ForRuns describes the control plane for [runs.Decide].
@@ -50,7 +54,8 @@ func (s *Source) ForRuns() *runs.ControlPlane {
 	return &runs.ControlPlane{
 		Object: s.ControlPlane, Settings: spec.Backup, Dir: s.Dir(), Blocker: s.blocker(),
 		Idle: !s.identity().Initialized(), Inputs: inputs, Revision: strings.Join(s.nodes(), ","),
-		Minor: s.minor(), Required: state.Upgrade(s.Params, s.Machines).Requirement(),
+		Minor: s.minor(), Required: cmp.Or(s.Restore.RequiredBackup(), state.Upgrade(s.Params, s.Machines).Requirement()),
+		Interrupts: s.Restore.Replacing(), Pinned: s.Restore.Pinned(),
 		Job: func(run catalog.Run) (*batchv1.Job, error) {
 			if run.Backup == "" {
 				return s.checkJob(run), nil
@@ -83,6 +88,8 @@ func (s *Source) blocker() string {
 		return "reconciliation is paused"
 	case !s.identity().Initialized():
 		return "the control plane is not initialized"
+	case s.Restore.Replacing():
+		return "a restore is replacing the controllers"
 	case len(s.nodes()) == 0:
 		return "no control plane Machine has a Node"
 	}
@@ -117,7 +124,7 @@ func (s *Source) minor() (lowest int) {
 
 // stable reports whether no member is being added, removed or updated, so that one may be blocked for defragmentation.
 func (s *Source) stable() bool {
-	return len(s.Machines) == int(s.ControlPlane.DesiredReplicas()) &&
+	return !s.Restore.Active() && len(s.Machines) == int(s.ControlPlane.DesiredReplicas()) &&
 		!slices.ContainsFunc(s.Machines, func(m *clusterv1.Machine) bool {
 			return !m.DeletionTimestamp.IsZero() || m.Status.NodeRef.Name == "" || m.Annotations[records.InPlace.Key] != ""
 		})

@@ -95,6 +95,9 @@ func (r *Reconciler) observeLive(ctx context.Context, o *observation) (*observat
 // the decision is repeated with live objects first. Reserving a name skips that step: it creates nothing, and the
 // write fails if the control plane has changed.
 func (r *Reconciler) decideAndExecute(ctx context.Context, o *observation) (bool, error) {
+	if restoring, err := r.reconcileRestore(ctx, o); restoring || err != nil {
+		return true, err
+	}
 	o.Action = decide.Decide(o.State)
 	o.requeueAfter(o.Action.RequeueAfter)
 	if !o.Action.Mutates() {

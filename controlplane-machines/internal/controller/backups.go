@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 
+	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -23,6 +24,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/runner"
 	"github.com/k0smotron/k0smotron/shared/backup/runs"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
@@ -56,6 +58,7 @@ func (r BackupReconciler) SetupWithManager(mgr ctrl.Manager, options controller.
 		b.Watches(kind, handler.EnqueueRequestsFromMapFunc(forBackups))
 	}
 	runner.Watch(mgr, b, r.slots)
+	b.WatchesRawSource(manager.WatchChanges(mgr.GetCache(), &corev1.Secret{}, forRestoreSecret))
 	if err := b.Complete(reconciliation.RequeueOnConflict(r)); err != nil {
 		return fmt.Errorf("building controller %s: %w", BackupKind, err)
 	}
@@ -155,7 +158,7 @@ func (r BackupReconciler) observe(ctx context.Context, run *runner.Runner, contr
 
 // backupSource requires readOwnership. The caller adds the catalog.
 func (r *Reconciler) backupSource(o *observation) *backup.Source {
-	return &backup.Source{Params: o.Params, Now: o.now, Machines: o.machines, Paused: len(o.Paused) > 0, Image: r.Image}
+	return &backup.Source{Params: o.Params, Now: o.now, Machines: o.machines, Paused: len(o.Paused) > 0, Image: r.Image, Restore: o.restores.Current}
 }
 
 // readBackups reads the catalog for the control plane controller. A paused control plane also reports missed backups.

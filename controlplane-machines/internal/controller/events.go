@@ -33,6 +33,9 @@ const (
 	eventUpdateCanceled         = "InPlaceUpdateCanceled"
 	eventUpdateFailed           = "InPlaceUpdateFailed"
 	eventMachineUpdated         = "MachineUpdated"
+	eventRestoreProgressed      = "RestoreProgressed"
+	eventRestoreAborted         = "RestoreAborted"
+	eventSnapshotRestored       = "SnapshotRestored"
 )
 
 // emitAction emits the Event and the log line for o.Action. Call it only after the action has changed something.

@@ -67,6 +67,10 @@ func (o *observation) choosePair(purpose pki.Purpose, secret *corev1.Secret) ide
 	if sources.InUse && (o.State.HasClusterUID || state.IsRestored(o.Cluster, o.ControlPlane) || !o.State.Restored) {
 		sources.Recorded = o.identity().Keys[purpose]
 	}
+	// The snapshot of a new cluster contains all pairs except the etcd CA.
+	if from := o.ControlPlane.Spec.RestoreFrom; from.Snapshot != "" && from.Certificates != "Generate" && !sources.InUse {
+		sources.MustRestore, sources.Restored = purpose != pki.EtcdCA, o.restores.Report.Record.Pairs[purpose]
+	}
 	return identity.ChoosePair(purpose, sources)
 }
 
@@ -113,7 +117,11 @@ func (r *Reconciler) createPairSecret(
 		return nil, err
 	}
 	secret = identity.PairSecret(o.clusterKey(), purpose, choice.Use)
-	if !choice.Generate {
+	switch {
+	case choice.Generate:
+	case !o.ownership.HasRecovery():
+		cause = "restored from snapshot " + o.restores.Current.From.Snapshot
+	default:
 		_, secret.Type = desired.SparePair(o.ownership.Recovery, purpose)
 		cause = "restored from Secret " + o.ownership.Recovery.Name
 	}

@@ -109,12 +109,17 @@ func (r *Reconciler) syncTemplate(ctx context.Context, o *observation, m *state.
 		return nil
 	}
 	err := r.applyMachineTemplate(ctx, o, m.Object)
-	if apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsForbidden(err) {
+	if isRejection(err) {
 		o.rejections = []string{"spec.machineTemplate was rejected: " + conditions.Stable(err.Error())}
 		o.requeueAfter(failureRetryInterval)
 		return nil
 	}
 	return err
+}
+
+// isRejection reports whether validation or admission has rejected a write.
+func isRejection(err error) bool {
+	return apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsForbidden(err)
 }
 
 func (r *Reconciler) applyMachineTemplate(ctx context.Context, o *observation, machine *clusterv1.Machine) error {

@@ -24,6 +24,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/restore"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -49,6 +50,11 @@ type observation struct {
 	// ownership contains the objects from which mode was selected.
 	ownership state.Ownership
 	mode      decide.Mode
+
+	// restores and restoresErr are the content of restoreSecret, which is empty if it does not exist.
+	restoreSecret *corev1.Secret
+	restores      restore.Record
+	restoresErr   error
 
 	// machines are sorted oldest first. infrastructure and configs include objects that have no Machine.
 	machines       []*clusterv1.Machine

@@ -38,7 +38,8 @@ func (r *Reconciler) readOwnership(ctx context.Context, o *observation) error {
 	o.ownership = state.Ownership{ControlPlane: o.ControlPlane, Cluster: o.Cluster}
 	if o.Cluster.Name != "" {
 		_, err := lookup(ctx, reader, o.clusterKey(), o.Cluster)
-		if err = errors.Join(err, o.readMachines(ctx, reader), r.readRecoverySecret(ctx, o)); err != nil {
+		err = errors.Join(err, o.readMachines(ctx, reader), r.readRecoverySecret(ctx, o), o.readRestoreSecret(ctx, r.Client))
+		if err != nil {
 			return err
 		}
 	}

@@ -78,6 +78,8 @@ type Reconciler struct {
 	Workloads Workloads
 	// Checksums looks up the checksums of official k0s releases.
 	Checksums *autopilot.Checksums
+	// Logs reads the result of a restore Job.
+	Logs LogReader
 	// Watcher adds watches at run time.
 	Watcher Watcher
 	// FieldOwner is the field owner for writes to workload clusters.

@@ -3,6 +3,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -15,7 +16,7 @@ import (
 
 // checkRecords stops the management of a control plane whose records are unreadable, as after a provider downgrade.
 func (o *observation) checkRecords() {
-	err := records.Check(o.ControlPlane, o.machines)
+	err := cmp.Or(records.Check(o.ControlPlane, o.machines), o.restoresErr)
 	if recovery := o.ownership.Recovery; err == nil && recovery != nil {
 		err = record.IgnoreMalformed(records.ControlPlane.Check(recovery))
 	}

@@ -17,7 +17,9 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/restore"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/backup/staged"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/identity/finalizer"
@@ -121,6 +123,10 @@ func (r *Reconciler) Finalizer() finalizer.Reconciler {
 		Client: r.Client, Live: r.Live, Applier: r.Applier, Events: r.Events, Kinds: []client.Object{&corev1.Secret{}},
 		Expendable: func(cluster *clusterv1.Cluster, object client.Object) bool {
 			secret, _ := object.(*corev1.Secret)
+			if secret.Name == staged.SecretName(cluster.Name) {
+				restores, err := restore.Read(secret)
+				return !cluster.DeletionTimestamp.IsZero() || err != nil || restores.Current.Phase == ""
+			}
 			stored, err := identity.ReadStored(secret)
 			// A foreground deletion of the Cluster waits for the Secret.
 			return !cluster.DeletionTimestamp.IsZero() || err == nil && !stored.Describes(cluster)
@@ -132,6 +138,7 @@ func (r *Reconciler) setupRecoveryFinalizer(mgr ctrl.Manager, options controller
 	b := ctrl.NewControllerManagedBy(mgr).Named("datafinalizer").
 		WithOptions(controller.Options{SkipNameValidation: options.SkipNameValidation})
 	return r.Finalizer().Register(mgr.GetCache(), b, func(name string, labels map[string]string) bool {
-		return name == contract.RecoverySecretName(labels[clusterv1.ClusterNameLabel])
+		cluster := labels[clusterv1.ClusterNameLabel]
+		return name == contract.RecoverySecretName(cluster) || name == staged.SecretName(cluster)
 	})
 }

@@ -33,6 +33,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/backup/runs"
+	"github.com/k0smotron/k0smotron/shared/backup/staged"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -91,6 +92,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, connections Connections,
 			builder.WithPredicates(onlyDeletions())).
 		WatchesRawSource(manager.Watch(mgr.GetCache(), &corev1.Secret{}, r.forSecret)).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(r.forAllOfCluster)).
+		Watches(&controlplanev1.K0sRestore{}, handler.EnqueueRequestsFromMapFunc(r.forRestore)).
 		WatchesMetadata(crdMetadata(""), handler.EnqueueRequestsFromMapFunc(r.forCRD)).
 		WatchesRawSource(connections.Source(forCluster)).
 		WithOptions(options).
@@ -127,7 +129,8 @@ func (r *Reconciler) forWorker(ctx context.Context, object client.Object) []reco
 func (r *Reconciler) forSecret(ctx context.Context, object manager.Header) []reconcile.Request {
 	cluster, name := object.GetLabels()[clusterv1.ClusterNameLabel], object.GetName()
 	if !isCertificate(cluster, name) && name != contract.KubeconfigName(cluster) && name != runs.CatalogName(cluster) &&
-		name != contract.JoinInfoName(cluster) && name != contract.RecoverySecretName(cluster) {
+		name != contract.JoinInfoName(cluster) && name != contract.RecoverySecretName(cluster) &&
+		name != staged.SecretName(cluster) {
 		return nil
 	}
 	return r.forClusterName(ctx, object.GetNamespace(), cluster)

@@ -87,9 +87,9 @@ type Action struct {
 // ReservesName reports whether the action only reserves the name of the next Machine.
 func (a Action) ReservesName() bool { return a.Kind == Create && a.Machine == "" }
 
-// AwaitsRestore reports whether the action waits for lost Machines. The spec may then be outdated as well.
+// AwaitsRestore reports whether the action waits for lost Machines or a snapshot. The spec may then be outdated as well.
 func (a Action) AwaitsRestore() bool {
-	return a.Reason == ReasonMachinesMissing || a.Reason == ReasonMembersLost
+	return a.Reason == ReasonMachinesMissing || a.Reason == ReasonMembersLost || a.Reason == ReasonRestoring
 }
 
 // Mutates reports whether the action writes to a cluster.
@@ -99,6 +99,8 @@ func (a Action) Mutates() bool { return a.Kind != Wait && a.Kind != Nothing && a
 const (
 	// ReasonInitializing creates the first Machine.
 	ReasonInitializing = "Initializing"
+	// ReasonRestoring is the reason of all actions of package restore, including Wait.
+	ReasonRestoring = "Restoring"
 	// ReasonScalingUp creates a Machine because there are too few.
 	ReasonScalingUp = "ScalingUp"
 	// ReasonScalingDown deletes a Machine because there are too many.

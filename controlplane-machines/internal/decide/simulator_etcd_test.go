@@ -65,7 +65,7 @@ func (e *etcd) hasQuorum() bool {
 
 // initialize starts a new cluster on a first controller.
 func (e *etcd) initialize(n *node) {
-	if e.simulator.initialized && !e.simulator.forceDeleted {
+	if e.simulator.initialized && !e.simulator.forceDeleted || e.simulator.restores != nil {
 		e.simulator.violate("%s starts a second, empty cluster", n.name)
 	}
 	e.members = nil
@@ -252,7 +252,7 @@ func (e *etcd) checkDiskLoss(n *node, hadQuorum bool) {
 	case !sim.initialized:
 		// The cluster was never reported as initialized, so another first controller may start over.
 		e.members, e.leader, n.peer, n.member = nil, nil, nil, nil
-	case sim.forceDeleted:
+	case sim.forceDeleted, n.fenced:
 	case n.peer.voter && hadQuorum && !e.hasQuorum():
 		sim.violate("etcd loses its quorum because %s is gone", n.name)
 	case n.peer.voter && !hadQuorum:

@@ -139,7 +139,7 @@ func (sim *simulator) reconcile(r reconcileFaults) decide.Action {
 	sim.history = next
 	writes := &writer{simulator: sim, left: r.crash}
 	defer sim.updateCache()
-	if sim.recordState(&s, workload, writes) {
+	if sim.recordState(&s, workload, writes) || sim.reconcileRestore(&s, workload, before, writes) {
 		return decide.Action{}
 	}
 	action := sim.chain.Decide(&s)
@@ -147,11 +147,7 @@ func (sim *simulator) reconcile(r reconcileFaults) decide.Action {
 		return decide.Action{} // The API server would return a conflict.
 	}
 	if action.Mutates() && !action.ReservesName() {
-		live := management{cp: sim.cp}
-		for _, n := range sim.nodes {
-			live.nodes = append(live.nodes, *n)
-		}
-		s, _ = state.Build(sim.objects(live, workload), before)
+		s = *sim.liveState(workload, before)
 		again := sim.chain.Decide(&s)
 		if again.Kind != action.Kind || again.Machine != action.Machine || again.Role != action.Role {
 			return decide.Action{}
@@ -175,6 +171,15 @@ func (sim *simulator) reconcile(r reconcileFaults) decide.Action {
 	}
 	sim.attributeRestarts(action)
 	return action
+}
+
+func (sim *simulator) liveState(workload *k0snode.Objects, history state.History) *state.State {
+	live := management{cp: sim.cp}
+	for _, n := range sim.nodes {
+		live.nodes = append(live.nodes, *n)
+	}
+	s, _ := state.Build(sim.objects(live, workload), history)
+	return &s
 }
 
 // writer performs writes and crashes before a selected one. A crash clears the manager's memory.

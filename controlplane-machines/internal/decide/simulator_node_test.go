@@ -42,6 +42,8 @@ type node struct {
 	consumed            int
 	address             string
 	revoked             bool
+	// fenced is true if a restore has released the Machine; see checkFence.
+	fenced bool
 
 	// peer is the node's etcd member. serving is true while its API server runs. votedSince is when it became a voter.
 	peer            *peer
@@ -272,6 +274,9 @@ func (sim *simulator) bootstrap(n *node) {
 // joinable reports whether a healthy controller exists for n to join. With external storage, a sole Machine needs
 // none.
 func (sim *simulator) joinable(n *node) bool {
+	if n.isRestoring() {
+		return sim.restores.permits(n)
+	}
 	if sim.externalStorage && !sim.anyNode(func(o *node) bool { return o != n && o.machine != nil }) {
 		return true
 	}
@@ -336,6 +341,8 @@ func (sim *simulator) run(n *node) {
 		if sim.now >= n.joinRequestedAt+n.behavior.start && sim.etcd.hasQuorum() {
 			n.peer.started = true
 		}
+	case n.peer == nil && n.isRestoring() && n.joinRequestedAt == never:
+		sim.startFromSnapshot(n)
 	case n.peer == nil && n.isFirst() && n.joinRequestedAt == never:
 		sim.etcd.initialize(n)
 	case n.peer == nil && n.joinRequestedAt == never:

@@ -101,6 +101,9 @@ type simulator struct {
 	// The manager has read the workload cluster without a gap from watchingSince to watchedAt.
 	watchingSince, watchedAt int
 
+	// restores is nil unless the scenario restores a snapshot.
+	restores *restores
+
 	history  state.History
 	cache    [cacheDepth]management
 	newest   int

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/quorum"
@@ -13,7 +14,7 @@ import (
 
 // available computes the Available condition. It is False if:
 //
-//   - the control plane is being deleted,
+//   - the control plane is being deleted, or is waiting for a snapshot,
 //   - one of the requiredConditions is False, or
 //   - too few controllers are healthy (checkQuorum).
 //
@@ -22,6 +23,9 @@ import (
 func (in Input) available() conditions.Result {
 	if in.State.Deletion.Requested {
 		return conditions.False(controlplanev1.NotAvailableReason, "The control plane is being deleted")
+	}
+	if in.Action.Reason == decide.ReasonRestoring && len(in.machines()) == 0 {
+		return conditions.False(controlplanev1.NotAvailableReason, in.Action.Message)
 	}
 	var found findings
 	for _, conditionType := range in.requiredConditions() {

@@ -247,6 +247,8 @@ func (o Objects) addParts(machine *Machine) {
 		return
 	case config.Spec.Role == bootstrapv1.ControllerRoleFirst:
 		machine.Role = First
+	case config.Spec.Role == bootstrapv1.ControllerRoleRestoring:
+		machine.Role = Restoring
 	default:
 		machine.Role = Joining
 	}

@@ -18,6 +18,8 @@ const (
 	First Role = "First"
 	// Joining joins an existing cluster.
 	Joining Role = "Joining"
+	// Restoring starts the cluster from a snapshot.
+	Restoring Role = "Restoring"
 )
 
 // Membership is the etcd membership status of a Machine.

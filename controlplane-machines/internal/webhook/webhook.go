@@ -49,6 +49,7 @@ func (c ControlPlane) SetupWithManager(mgr ctrl.Manager) error {
 		ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0sControlPlane{}).
 			WithValidator(preview.WithEffects(c, c.Preview)).Complete(),
 		ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0sControlPlaneTemplate{}).WithValidator(Template{}).Complete(),
+		ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0sRestore{}).WithValidator(c.PreviewRestore).Complete(),
 	)
 	if err != nil {
 		return fmt.Errorf("registering webhooks: %w", err)
@@ -62,10 +63,12 @@ func (c ControlPlane) SetupWithManager(mgr ctrl.Manager) error {
 
 // ControlPlane defaults and validates K0sControlPlanes.
 type ControlPlane struct {
-	// Reader reads from the API server. Only ValidateDelete uses it.
+	// Reader reads from the API server.
 	Reader client.Reader
 	// Preview describes the effects of an update in a dry run. It is optional.
 	Preview preview.Func[*controlplanev1.K0sControlPlane]
+	// PreviewRestore serves the webhook of K0sRestores.
+	PreviewRestore RestorePreview
 }
 
 var (
@@ -118,6 +121,7 @@ func (ControlPlane) ValidateCreate(
 	var none controlplanev1.K0sControlPlaneSpec
 	errs = append(errs, validateMetadata(metadataOf(none), metadataOf(controlPlane.Spec))...)
 	errs = append(errs, validateBackup(controlPlane.Spec)...)
+	errs = append(errs, validateRestoreFrom(nil, controlPlane)...)
 	errs = append(errs, validateInstall(none, controlPlane.Spec)...)
 	errs = append(errs,
 		validateKonnectivity(field.NewPath("spec"), controlPlane.Spec.Konnectivity, controlPlane.Spec.K0sConfigSpec)...)
@@ -127,8 +131,8 @@ func (ControlPlane) ValidateCreate(
 
 // ValidateUpdate validates only the changed fields, so that an object that a newer release would reject can still be
 // deleted.
-func (ControlPlane) ValidateUpdate(
-	_ context.Context, before, after *controlplanev1.K0sControlPlane,
+func (c ControlPlane) ValidateUpdate(
+	ctx context.Context, before, after *controlplanev1.K0sControlPlane,
 ) (admission.Warnings, error) {
 	previous, current := before.Spec.K0sConfigSpec, after.Spec.K0sConfigSpec
 	sameDocument := string(previous.K0s.Raw) == string(current.K0s.Raw) &&
@@ -138,6 +142,7 @@ func (ControlPlane) ValidateUpdate(
 	if !equality.Semantic.DeepEqual(before.Spec, after.Spec) {
 		otherErrs = append(otherErrs, validateBackup(after.Spec)...)
 	}
+	otherErrs = append(otherErrs, validateRestoreFrom(before, after)...)
 	otherErrs = append(otherErrs, validateInstall(before.Spec, after.Spec)...)
 	otherErrs = append(otherErrs, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, current)...)
 	if sameDocument && sameVersion && before.DesiredReplicas() == after.DesiredReplicas() {
@@ -151,7 +156,7 @@ func (ControlPlane) ValidateUpdate(
 		errs = append(validateImmutable(before, parsed), validateReplicas(after.DesiredReplicas(), parsed.document)...)
 	}
 	if !sameVersion {
-		errs = append(errs, validateVersionChange(before.Status.Versions, parsed.version)...)
+		errs = append(errs, validateVersionChange(c.remainingVersions(ctx, before, parsed.version), parsed.version)...)
 	}
 	return append(specWarnings(after), pinnedBinaryWarning(before.Spec, after.Spec)...),
 		invalid("K0sControlPlane", after.Name, append(errs, otherErrs...))

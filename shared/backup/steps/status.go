@@ -13,6 +13,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/staged"
 	"github.com/k0smotron/k0smotron/shared/limits"
 	"github.com/k0smotron/k0smotron/shared/podstatus"
 )
@@ -28,7 +29,7 @@ func isStep(name string) bool {
 	return slices.Contains([]string{
 		ContainerSnapshot, ContainerUpload, containerEtcdutl, ContainerPrepare, ContainerVerify, ContainerMarkVerified,
 		ContainerRemove, snapshots.BucketDownload, ContainerInstall, snapshots.CommandList, snapshots.CommandCheckLatest,
-		ContainerMaintain,
+		ContainerMaintain, staged.CommandStage,
 	}, name)
 }
 

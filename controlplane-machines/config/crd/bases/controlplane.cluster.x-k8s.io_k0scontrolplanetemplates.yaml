@@ -1779,6 +1779,89 @@ spec:
                             minimum: 0
                             type: integer
                         type: object
+                      restoreFrom:
+                        description: restoreFrom starts a new cluster from a snapshot.
+                          It has no effect once the cluster is initialized.
+                        properties:
+                          bucket:
+                            description: |-
+                              bucket is an object storage bucket that stores the snapshots in encrypted form. Several control planes can share
+                              the bucket. Mutually exclusive with claimName.
+                            properties:
+                              secretName:
+                                description: |-
+                                  secretName is the name of a Secret in the same namespace. Its encryption-key entry must contain the output of
+                                  age-keygen. Keep a copy of that key elsewhere, because snapshots cannot be restored without it. Entries with
+                                  uppercase names, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, are passed to the cloud SDK as environment
+                                  variables. All entries are also mounted as files under /credentials.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              url:
+                                description: |-
+                                  url is the bucket URL: s3://name?region=eu-central-1, gs://name or azblob://container. Add the query parameter
+                                  endpoint=https://... for an S3-compatible service, and prefix=directory/ to use only part of the bucket.
+                                maxLength: 1024
+                                minLength: 6
+                                type: string
+                                x-kubernetes-validations:
+                                - message: url must be s3://name, gs://name or azblob://container,
+                                    with optional query parameters, for example s3://backups?region=eu-central-1&prefix=clusters/
+                                  rule: self.matches('^(s3|gs|azblob)://[^/$?]+([?][^$]*)?$')
+                            required:
+                            - secretName
+                            - url
+                            type: object
+                          certificates:
+                            description: |-
+                              certificates selects the CAs and the ServiceAccount signing key. Restore uses those in the snapshot. Use Generate for
+                              a test copy, so that its kubeconfig is not valid for the source cluster. Defaults to Restore.
+                            enum:
+                            - Restore
+                            - Generate
+                            type: string
+                          claimName:
+                            description: |-
+                              claimName is the name of an existing PersistentVolumeClaim in the same namespace that stores the snapshots. Several
+                              control planes can share the claim, and the provider never deletes it. Mutually exclusive with bucket.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          newerSnapshots:
+                            description: |-
+                              newerSnapshots applies if a Cluster with the same namespace and name has left a newer verified snapshot in the bucket,
+                              which indicates an outdated manifest. Block reports the newer snapshot and waits. Ignore proceeds. Defaults to Block.
+                            enum:
+                            - Block
+                            - Ignore
+                            type: string
+                          serviceAccount:
+                            description: |-
+                              serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. It must
+                              differ from spec.serviceAccount of a hosted control plane. Defaults to the namespace's default ServiceAccount.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                            type: string
+                          snapshot:
+                            description: snapshot is the path of the snapshot in the
+                              bucket, as shown by kubectl get k0sbackups.
+                            maxLength: 1024
+                            minLength: 1
+                            type: string
+                            x-kubernetes-validations:
+                            - message: snapshot must be a relative path without '..'
+                                or '$', for example default/tiger/5f0e3c52a1/20261220T101500Z-48213.db
+                              rule: '!self.startsWith(''/'') && !self.contains(''..'')
+                                && !self.contains(''$'')'
+                        required:
+                        - snapshot
+                        type: object
+                        x-kubernetes-validations:
+                        - message: restoreFrom requires bucket instead of claimName,
+                            because a machine cannot read a volume of the management
+                            cluster
+                          rule: has(self.bucket) && !has(self.claimName)
                       rollout:
                         description: rollout configures time-based replacement of
                           Machines, without any other change to the spec.
