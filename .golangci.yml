@@ -155,6 +155,7 @@ linters:
             - "**/internal/bootstrapdata/**"
             - "**/internal/userdata/**"
             - "**/internal/shard/**"
+            - "**/internal/migrate/convert/**"
             - "**/internal/state/**"
             - "**/internal/stored/**"
             - "**/internal/decide/**"
