@@ -16,6 +16,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -118,8 +119,8 @@ func (r *Reconciler) clearCopiedKubeconfig(ctx context.Context, o *observation) 
 	return nil
 }
 
-// adoptMachines takes over the Machines of a predecessor or from a backup, and restores the Cluster's ownership of
-// their objects. It returns true if it adopted a Machine.
+// adoptMachines takes over the Machines of a predecessor, a backup or another tool, and restores the Cluster's
+// ownership of their objects. It returns true if it adopted a Machine.
 func (r *Reconciler) adoptMachines(ctx context.Context, o *observation) (bool, error) {
 	if !o.Cluster.DeletionTimestamp.IsZero() || o.deleting() {
 		return false, nil
@@ -131,7 +132,7 @@ func (r *Reconciler) adoptMachines(ctx context.Context, o *observation) (bool, e
 				return adopted, err
 			}
 		}
-		if metav1.IsControlledBy(machine, o.ControlPlane) {
+		if metav1.IsControlledBy(machine, o.ControlPlane) && !desired.AwaitsAdoption(machine) {
 			continue
 		}
 		if err := r.adoptMachine(ctx, o, machine); err != nil {
@@ -143,7 +144,16 @@ func (r *Reconciler) adoptMachines(ctx context.Context, o *observation) (bool, e
 }
 
 func (r *Reconciler) adoptMachine(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
-	if owner := metav1.GetControllerOf(machine); owner != nil {
+	if desired.AwaitsAdoption(machine) {
+		hash, err := desired.InputsHash(desired.ConfigSpec(o.ControlPlane))
+		if err != nil {
+			return err
+		}
+		if err := r.Applier.Edit(ctx, machine, func() { desired.Adopt(o.Params, machine, hash) }); err != nil {
+			return err
+		}
+	}
+	if owner := metav1.GetControllerOf(machine); owner != nil && owner.UID != o.ControlPlane.UID {
 		predecessor := &controlplanev1.K0sControlPlane{ObjectMeta: metav1.ObjectMeta{UID: owner.UID}}
 		if err := r.Applier.Disown(ctx, predecessor, machine); err != nil {
 			return err

@@ -191,7 +191,8 @@ func (o Objects) machine(machine *clusterv1.Machine, comparison desired.Comparis
 		).LastTransitionTime.Time
 	}
 	result.Outdated, result.OutdatedError = comparison.OutdatedReasons(machine, o.infrastructure(machine.Name))
-	if config := o.config(machine.Name); recorded.InputsHash == "" && config != nil && !o.configMatchesSpec(config) {
+	if config := o.config(machine.Name); recorded.InputsHash == "" && config != nil &&
+		!desired.AwaitsAdoption(machine) && !o.configMatchesSpec(config) {
 		result.Outdated = append(result.Outdated, configOutdated)
 	}
 	return result
