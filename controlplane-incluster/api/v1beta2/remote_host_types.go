@@ -7,6 +7,11 @@ type RemoteHostClusterSpec struct {
 	// kubeconfigRef references the kubeconfig for the host cluster. It must have an inline CA and inline credentials.
 	// +required
 	KubeconfigRef KubeconfigReference `json:"kubeconfigRef,omitempty,omitzero"`
+
+	// syncReferencedObjects is accepted for compatibility with k0sproject's k0smotron and has no effect. Referenced
+	// Secrets and ConfigMaps are always copied to the host cluster.
+	// +optional
+	SyncReferencedObjects *bool `json:"syncReferencedObjects,omitempty"` //nolint:kubeapilinter // The type must match k0sproject's k0smotron.
 }
 
 // IsSet reports whether the control plane runs outside of the management cluster.

@@ -122,6 +122,11 @@ type ControlPlaneSettings struct {
 	// +optional
 	Persistence *PersistenceSpec `json:"persistence,omitempty"`
 
+	// certificates is accepted for compatibility with k0sproject's k0smotron and has no effect. Leaf certificates are
+	// valid for one year and are renewed automatically.
+	// +optional
+	Certificates *CertificatesSpec `json:"certificates,omitempty"`
+
 	// backup configures etcd snapshots. Each snapshot is verified with a test restore. Requires storage.type etcd.
 	// +optional
 	Backup backupv1.BackupSpec `json:"backup,omitempty,omitzero"`

@@ -123,7 +123,7 @@ func (k K0s) InputsHash() (string, error) {
 	settings.Service, settings.ExternalAddress, settings.Storage = controlplanev1.ServiceSpec{}, "", controlplanev1.StorageSpec{}
 	settings.KubeconfigSecretMetadata, settings.Backup = clusterv1.ObjectMeta{}, controlplanev1.BackupSpec{}
 	settings.Persistence, settings.Manifests, settings.RemoteHostCluster = nil, nil, controlplanev1.RemoteHostClusterSpec{}
-	settings.Jobs = controlplanev1.JobsSpec{}
+	settings.Jobs, settings.Certificates = controlplanev1.JobsSpec{}, nil
 	settings.Ingress = controlplanev1.IngressSpec{NodeProxy: settings.Ingress.NodeProxy}
 	if !IsStrict(settings) {
 		settings.Isolation = controlplanev1.IsolationSpec{}

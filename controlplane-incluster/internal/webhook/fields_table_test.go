@@ -61,6 +61,12 @@ var fieldCases = map[string]fieldCase{
 		spec: "kubeconfigSecretMetadata: {labels: {a: @}}", invalid: "a b", test: "TestKubeconfig_FollowsMetadata",
 	},
 
+	"certificates.duration":    {spec: "certificates: {duration: @}", invalid: "[]"},
+	"certificates.renewBefore": {spec: "certificates: {renewBefore: @}", invalid: "[]"},
+	"remoteHostCluster.syncReferencedObjects": {
+		spec:    "remoteHostCluster: {kubeconfigRef: {name: a}, syncReferencedObjects: @}",
+		invalid: "[]", test: "TestRemoteHost_Lifecycle",
+	},
 	"remoteHostCluster.kubeconfigRef.name": {
 		spec: "remoteHostCluster: {kubeconfigRef: {name: @}}", invalid: "A", test: "TestRemoteHost_Lifecycle",
 	},

@@ -258,7 +258,7 @@ func changeWarnings(before, after *controlplanev1.K0smotronControlPlane) admissi
 		warnings = append(warnings, "spec.workerUpdateStrategy: existing workers can be updated in place only after k0s "+
 			"restarts on them; complete this rollout before you change the minor version")
 	}
-	warnings = append(warnings, monitoringWarnings(after.Spec.Monitoring)...)
+	warnings = append(warnings, ignoredWarnings(after.Spec.ControlPlaneSettings)...)
 	warnings = append(warnings, nodePortWarning(after.Spec.Service)...)
 	for _, mount := range after.Spec.Mounts {
 		if strings.HasPrefix(mount.Path, "/var/lib/k0s/manifests/") {

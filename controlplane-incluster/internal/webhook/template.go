@@ -30,7 +30,7 @@ func (Template) ValidateCreate(
 		warnings = append(warnings, err.Error())
 	}
 	warnings = append(warnings, persistenceWarning(spec.ControlPlaneSettings)...)
-	warnings = append(warnings, monitoringWarnings(spec.Monitoring)...)
+	warnings = append(warnings, ignoredWarnings(spec.ControlPlaneSettings)...)
 	if spec.Version != "" {
 		warnings = append(warnings, "spec.version has no effect: set spec.topology.version of the Cluster instead")
 	}

@@ -28,6 +28,9 @@ func TestUpstreamManifests(t *testing.T) {
 		"monitoring": {
 			Warnings: []string{"spec.monitoring.prometheusImage has no effect", "spec.monitoring.proxyImage has no effect"},
 		},
+		"newer-fields": {
+			Warnings: []string{"spec.certificates has no effect", "spec.remoteHostCluster.syncReferencedObjects has no effect"},
+		},
 		"encryption": {},
 		"ingress":    {},
 		"placement":  {},

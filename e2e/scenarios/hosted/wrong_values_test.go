@@ -77,7 +77,8 @@ var wrongValues = []wrongValue{
 	{"priorityClassName", `"nowhere"`, "no PriorityClass with name nowhere was found"},
 	{"imagePullSecrets", `[{"name": "nowhere"}]`, ""}, // The images need no credentials.
 	{"serviceAccount", `"nowhere"`, `serviceaccount "nowhere" not found`},
-	{"persistence", `{"type": "nowhere"}`, ""}, // Accepted for compatibility and ignored.
+	{"certificates", `{"duration": "never"}`, ""}, // Accepted for compatibility and ignored.
+	{"persistence", `{"type": "nowhere"}`, ""},    // Accepted for compatibility and ignored.
 }
 
 func TestEveryFieldHasAWrongValue(t *testing.T) {

@@ -1098,6 +1098,20 @@ spec:
                 x-kubernetes-validations:
                 - message: backup must have exactly one of claimName and bucket
                   rule: has(self.claimName) != has(self.bucket)
+              certificates:
+                description: |-
+                  certificates is accepted for compatibility with k0sproject's k0smotron and has no effect. Leaf certificates are
+                  valid for one year and are renewed automatically.
+                properties:
+                  duration:
+                    description: duration is ignored.
+                    maxLength: 64
+                    type: string
+                  renewBefore:
+                    description: renewBefore is ignored.
+                    maxLength: 64
+                    type: string
+                type: object
               controlPlaneEndpoint:
                 description: |-
                   controlPlaneEndpoint is the address that machines and clients use to reach the API server. If omitted, the provider
@@ -2149,6 +2163,11 @@ spec:
                     required:
                     - name
                     type: object
+                  syncReferencedObjects:
+                    description: |-
+                      syncReferencedObjects is accepted for compatibility with k0sproject's k0smotron and has no effect. Referenced
+                      Secrets and ConfigMaps are always copied to the host cluster.
+                    type: boolean
                 required:
                 - kubeconfigRef
                 type: object

@@ -1094,6 +1094,20 @@ spec:
                         x-kubernetes-validations:
                         - message: backup must have exactly one of claimName and bucket
                           rule: has(self.claimName) != has(self.bucket)
+                      certificates:
+                        description: |-
+                          certificates is accepted for compatibility with k0sproject's k0smotron and has no effect. Leaf certificates are
+                          valid for one year and are renewed automatically.
+                        properties:
+                          duration:
+                            description: duration is ignored.
+                            maxLength: 64
+                            type: string
+                          renewBefore:
+                            description: renewBefore is ignored.
+                            maxLength: 64
+                            type: string
+                        type: object
                       controlPlaneFlags:
                         description: |-
                           controlPlaneFlags are additional flags for "k0s controller", each in the form --flag or --flag=value. Worker flags and
@@ -2143,6 +2157,11 @@ spec:
                             required:
                             - name
                             type: object
+                          syncReferencedObjects:
+                            description: |-
+                              syncReferencedObjects is accepted for compatibility with k0sproject's k0smotron and has no effect. Referenced
+                              Secrets and ConfigMaps are always copied to the host cluster.
+                            type: boolean
                         required:
                         - kubeconfigRef
                         type: object

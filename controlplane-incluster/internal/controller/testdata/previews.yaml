@@ -13,6 +13,7 @@ WithoutRestart:
     - persistence: {type: pvc, persistentVolumeClaim: {spec: {}}, autoDeletePVCs: true, hostPath: /a}
     - kubeconfigSecretMetadata: {labels: {a: b}}
     - isolation: {mode: None}
+    - certificates: {duration: 48h, renewBefore: 1h}
     - monitoring: {prometheusImage: a}
     - monitoring: {proxyImage: a}
     - storage: {etcd: {autoDeletePVCs: false}}
@@ -38,7 +39,7 @@ WithoutRestart:
     - patches: [{target: {kind: Service}, patch: {content: "metadata: {labels: {a: b}}"}}]
   - patches: # Rejected
     # TestRemoteHost_Lifecycle previews a change of the reference.
-    - remoteHostCluster: {kubeconfigRef: {name: a, namespace: b, key: c}}
+    - remoteHostCluster: {kubeconfigRef: {name: a, namespace: b, key: c}, syncReferencedObjects: true}
     - service: {apiPort: 7443}
     - service: {konnectivityPort: 7132}
     - service: {type: ClusterIP}

@@ -28,3 +28,16 @@ type PersistenceSpec struct {
 	// +kubebuilder:validation:MaxLength=4096
 	HostPath *string `json:"hostPath,omitempty"`
 }
+
+// CertificatesSpec is the validity of certificates in k0sproject's k0smotron. All fields are ignored.
+type CertificatesSpec struct {
+	// duration is ignored.
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	Duration *string `json:"duration,omitempty"`
+
+	// renewBefore is ignored.
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	RenewBefore *string `json:"renewBefore,omitempty"`
+}
