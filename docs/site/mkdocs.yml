@@ -85,6 +85,7 @@ nav:
     - hosted/remote-host.md
     - hosted/backup.md
     - hosted/backup-jobs.md
+    - hosted/rollback.md
     - hosted/copies.md
     - hosted/certificates.md
     - hosted/isolation.md
@@ -104,6 +105,7 @@ nav:
     - machines/safety.md
     - machines/controllers-without-a-node.md
     - Example output: machines/example-output.md
+  - recovery.md
   - disaster-recovery.md
 - Upgrades:
   - upgrades/preview.md

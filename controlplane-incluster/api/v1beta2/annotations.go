@@ -19,6 +19,8 @@ const (
 	AdoptHostAnnotation = "k0smotron.io/adopt-host"
 	// AbandonHostAnnotation completes a deletion without cleaning up an unreachable remote host.
 	AbandonHostAnnotation = "k0smotron.io/abandon-host"
+	// SkipUpgradeBackupAnnotation lets the upgrade to one minor version, such as "v1.36", start without a backup.
+	SkipUpgradeBackupAnnotation = "k0smotron.io/skip-upgrade-backup"
 )
 
 // MovedAwayAnnotation on an etcd PVC is the UID of the control plane that uploaded its data for a move. The provider sets

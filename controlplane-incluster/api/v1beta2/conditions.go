@@ -177,4 +177,8 @@ const (
 	RestoredReason = "Restored"
 	// SkippedReason means that the restore was unnecessary, outdated or canceled.
 	SkippedReason = "Skipped"
+	// RestoreFailedReason means that a rollback was abandoned, and the cluster has kept its data.
+	RestoreFailedReason = "Failed"
+	// WaitingForBackupReason means that a minor upgrade is waiting for a verified backup.
+	WaitingForBackupReason = "WaitingForBackup"
 )

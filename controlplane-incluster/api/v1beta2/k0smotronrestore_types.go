@@ -20,6 +20,20 @@ type K0smotronRestoreSpec struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +kubebuilder:validation:XValidation:rule="!self.startsWith('/') && !self.contains('..') && !self.contains('$')",message="snapshot must be a relative path without '..' or '$', for example default/tiger/5f0e3c52a1/20261220T101500Z-48213.db"
 	Snapshot string `json:"snapshot,omitempty"`
+
+	// confirmation permits replacing the data of a working cluster. kubectl create --dry-run=server prints the value, which
+	// is valid once. Without it, the snapshot is restored only if etcd has failed.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=64
+	Confirmation string `json:"confirmation,omitempty"`
+
+	// version returns a working cluster to the Kubernetes minor version of the snapshot. The restore then waits until
+	// spec.version of the control plane has that minor version. Defaults to the running version.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=64
+	Version string `json:"version,omitempty"`
 }
 
 // K0smotronRestoreStatus is the result of a restore.
@@ -31,10 +45,16 @@ type K0smotronRestoreStatus struct {
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+
+	// undoSnapshot is the backup that was taken before a rollback. Restoring it undoes the rollback.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=1024
+	UndoSnapshot string `json:"undoSnapshot,omitempty"`
 }
 
-// K0smotronRestore restores a snapshot into a hosted control plane whose etcd has failed. It applies only to the outage
-// during which it is first created, and never runs again. Deleting it cancels an unfinished restore.
+// K0smotronRestore restores a snapshot into a hosted control plane, at most once. With a confirmation, it rolls back a
+// working cluster. Otherwise it applies only to the current etcd outage. Deleting it cancels an unfinished restore.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status

@@ -170,6 +170,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Namespace:          os.Getenv(command.EnvNamespace),
 		AllowUnsafePatches: o.AllowUnsafePatches,
 		Preview:            reconciler.Preview,
+		PreviewRestore:     reconciler.PreviewRestore,
 	}
 	if err := admission.SetupWithManager(mgr); err != nil {
 		return err

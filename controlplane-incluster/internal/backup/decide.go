@@ -18,9 +18,10 @@ import (
 func ControlPlane(s *state.State) *runs.ControlPlane {
 	return &runs.ControlPlane{
 		Object: s.ControlPlane, Settings: s.ControlPlane.Spec.Backup, Dir: s.Names().Snapshots(s.Identity),
-		Blocker: blocker(s), Interrupts: s.ScaledToZero() || s.AnyMember(isRestoring),
+		Blocker: blocker(s), Interrupts: s.ScaledToZero() || replacingData(s),
 		Idle: !s.Initialized() || s.IsMoveSource(), AllowTokens: s.Provider.AllowUnsafePatches,
 		Inputs: settingsHash(s), Revision: servingRevision(s).Name,
+		Minor: s.RunningMinor(), Required: requirement(s), Pinned: pinned(s),
 		Job: func(run catalog.Run) (*batchv1.Job, error) { return jobFor(s, run) },
 	}
 }
@@ -56,7 +57,7 @@ func blocker(s *state.State) string {
 		return "the control plane was moved here, and its data is not restored yet"
 	case s.ScaledToZero():
 		return "the control plane is hibernated (spec.replicas is 0)"
-	case s.AnyMember(isRestoring):
+	case replacingData(s):
 		return "a snapshot is being restored"
 	case !s.AnyMember(isServing):
 		return "no etcd member is ready"
@@ -66,6 +67,11 @@ func blocker(s *state.State) string {
 		return "the pod template in Secret " + servingRevision(s).Name + " has privileges that the manager does not allow"
 	}
 	return ""
+}
+
+// replacingData is false while a rollback prepares its volume, because the cluster keeps running.
+func replacingData(s *state.State) bool {
+	return s.StoppedForRollback() || s.Rollback().Phase == "" && s.AnyMember(isRestoring)
 }
 
 func isRestoring(m *state.Member) bool {

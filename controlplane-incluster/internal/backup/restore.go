@@ -58,10 +58,11 @@ func RequestedRestore(s *state.State) *Restore {
 }
 
 // ActiveRestore returns the requested restore if it must proceed. It returns nil if the restore is complete or
-// unnecessary, or if etcd may only be restarting.
+// unnecessary, or if etcd may only be restarting. A rollback has its own steps; see rollback.go.
 func ActiveRestore(s *state.State) *Restore {
 	r := RequestedRestore(s)
-	if r == nil || !s.IsNew() && (r.complete(s) || r.unnecessary(s) || r.Target == nil && !etcdLost(s)) {
+	if r == nil || s.Rollback().Phase != "" ||
+		!s.IsNew() && (r.complete(s) || r.unnecessary(s) || r.Target == nil && !etcdLost(s)) {
 		return nil
 	}
 	return r
@@ -97,12 +98,17 @@ func etcdLost(s *state.State) bool {
 // PlanRestore adds the next step of a restore, and cleans up after a completed or canceled one.
 func PlanRestore(s *state.State, p *plan.Plan, spec desired.Etcd) {
 	requested, active := RequestedRestore(s), ActiveRestore(s)
-	if requested != nil {
+	rollingBack := s.Rollback().Phase != ""
+	if requested != nil && !rollingBack {
 		p.Requeue(restorePollInterval)
 	}
 	switch {
 	case planRequests(s, p, requested):
 		p.Add(etcdHealthy, plan.ReconcileAgain{})
+	case rollingBack:
+		planRollback(s, p, spec)
+	case checkDue(s):
+		planCheck(s, p)
 	case active != nil:
 		active.planNextStep(s, p, spec)
 	case requested == nil && s.IsMoveTarget():
@@ -114,8 +120,9 @@ func PlanRestore(s *state.State, p *plan.Plan, spec desired.Etcd) {
 		finishRequest(s, p, etcdIsHealthy)
 	}
 	for _, m := range s.Etcd.Members {
-		deleteLingeringJobs(s, p, etcdHealthy, restorePods(s, m), m.Volume.State != state.VolumeRestoring)
-		if m.Volume.State == state.VolumeRestoring && !active.isFor(m) {
+		deleteLingeringJobs(s, p, etcdHealthy, restorePods(s, m),
+			m.Volume.State != state.VolumeRestoring || s.Rollback().Target != "")
+		if m.Volume.State == state.VolumeRestoring && !active.isFor(m) && !rollingBack {
 			deleteCanceledTarget(s, p, m)
 		}
 	}
@@ -137,19 +144,14 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 		p.Add(etcdHealthy, plan.PatchMetadata{
 			Object: s.ControlPlane, SetAnnotations: map[string]string{controlplanev1.RecoverFromAnnotation: name},
 		})
-	case job != nil && job.Status.Succeeded > 0 || slices.ContainsFunc(r.pods(s), steps.Succeeded):
+	case r.succeeded(s):
 		next := state.VolumeSurvivor
 		if s.IsNew() {
 			next = state.VolumeActive
 		}
 		p.AddWithEvent(
 			etcdHealthy,
-			plan.Eventf(
-				plan.SnapshotRestored,
-				"Restored snapshot %s to PersistentVolumeClaim %s",
-				r.From.Snapshot,
-				volume.Claim.Name,
-			),
+			restoredEvent(r.From.Snapshot, volume.Claim),
 			plan.PatchMetadata{Object: volume.Claim, SetAnnotations: volume.Annotations(next)},
 		)
 	case deleteInterruptedJob(p, etcdHealthy, r.JobName(s), s.Backup.RestorePods):

@@ -37,7 +37,7 @@ func (r *Restore) job(s *state.State, spec desired.Etcd) *batchv1.Job {
 	claim := r.Target.Volume.Claim
 	job := jobs.New(spec, s.Provider, s.ControlPlane.Spec.Jobs).Restore(jobs.Restore{
 		Ordinal: r.Target.Ordinal, Claim: claim.UID, Quota: quotaOf(claim), From: r.From, History: historyLocation(s),
-		Storage: s.Identity.Storage, Now: s.Now,
+		Storage: s.Identity.Storage, Now: s.Now, RevokeTokens: s.Backup.Restores.Active().Active(),
 	})
 	stored.Inputs.Set(job, stored.InputsRecord{SettingsHash: r.inputs(s)})
 	return job
@@ -65,17 +65,24 @@ func (r *Restore) deleteOtherJobs(s *state.State, p *plan.Plan) {
 	}
 }
 
+func (r *Restore) succeeded(s *state.State) bool {
+	job := s.Backup.RestoreJob
+	return job != nil && job.Status.Succeeded > 0 || slices.ContainsFunc(r.pods(s), steps.Succeeded)
+}
+
+func (r *Restore) failed(s *state.State) bool {
+	return steps.Failed(s.Backup.RestoreJob) ||
+		slices.ContainsFunc(r.pods(s), func(pod corev1.Pod) bool { return steps.Lingers(pod) && !steps.Succeeded(pod) })
+}
+
 // Condition reports the progress of the restore.
 func (r *Restore) Condition(s *state.State) conditions.Result {
-	job, problem := s.Backup.RestoreJob, r.problem(s)
-	failedWithSidecar := slices.ContainsFunc(r.pods(s), func(pod corev1.Pod) bool {
-		return steps.Lingers(pod) && !steps.Succeeded(pod)
-	})
+	problem := r.problem(s)
 	message := "Cannot restore snapshot " + r.From.Snapshot + ": "
 	switch {
 	case bucketSecretsProblem(s) != "":
 		message += bucketSecretsProblem(s)
-	case steps.Failed(job) || failedWithSidecar:
+	case r.failed(s):
 		message += cmp.Or(problem, "the restore Job failed or did not finish within "+steps.RestoreTimeout.String()) +
 			"; specify another snapshot, or wait for the automatic retry"
 	case problem != "":

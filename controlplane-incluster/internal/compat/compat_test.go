@@ -32,6 +32,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/host"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/backup/rollback"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -64,6 +65,8 @@ func (healthyCluster) ApplyConfig(context.Context, prober.Target, *unstructured.
 }
 
 func (healthyCluster) ProbeNow(client.ObjectKey) {}
+
+func (healthyCluster) Nodes(context.Context, prober.Target) ([]rollback.Node, error) { return nil, nil }
 
 func (healthyCluster) ConfigStatus(context.Context, prober.Target) (clusterconfig.Status, error) {
 	return clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}, nil

@@ -56,7 +56,8 @@ func (r *backupReconcile) observeBackups(
 		return false, nil
 	}
 	err = r.runner.ReadCatalog(ctx, controlPlane)
-	if err == nil && len(r.restoreRequests) > 0 {
+	active := catalog.ResultsFormat().Get(controlPlane).Restores.Active()
+	if err == nil && (len(r.restoreRequests) > 0 || active.Active()) {
 		_, r.restores, err = liveRestores(ctx, r.Live, r.names, controlPlane)
 	}
 	if err == nil && b.Inactive == "" {
@@ -109,6 +110,7 @@ func (r *backupReconcile) readHosted(ctx context.Context, controlPlane *controlp
 	if r.state.Inactive != "" {
 		return nil
 	}
+	s.Backup.RestoreRequests, s.Backup.Restores = r.restoreRequests, r.restores
 	r.state.ControlPlane = backup.ControlPlane(s)
 	if r.host == nil {
 		return r.runner.ReadLocation(ctx, r.Live)

@@ -13,6 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/backup/rollback"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 )
@@ -26,6 +27,8 @@ type WorkloadClusters interface {
 	ApplyConfig(ctx context.Context, target prober.Target, config *unstructured.Unstructured) (string, error)
 	// ConfigStatus returns the status that k0s reports for the last applied ClusterConfig.
 	ConfigStatus(ctx context.Context, target prober.Target) (clusterconfig.Status, error)
+	// Nodes lists the Nodes of the workload cluster.
+	Nodes(ctx context.Context, target prober.Target) ([]rollback.Node, error)
 	// ProbeNow schedules an immediate probe.
 	ProbeNow(controlPlane client.ObjectKey)
 	// Forget stops probing a control plane.

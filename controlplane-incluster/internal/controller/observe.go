@@ -63,6 +63,7 @@ func (r *scope) observe(
 	r.diagnoseStuckPods(ctx, s)
 	r.readRestartTime(s)
 	r.readProbe(ctx, s)
+	r.readInventory(ctx, s, capi)
 	return s, nil
 }
 

@@ -16,10 +16,20 @@ import (
 // Preview describes what the controller would do after an update. It writes nothing, uses no probe results, and also
 // works in a manager that is not the leader.
 func (r *Reconciler) Preview(ctx context.Context, _, after *controlplanev1.K0smotronControlPlane) ([]string, error) {
-	return r.newScope().preview(ctx, after)
+	s, err := r.newScope().observeForPreview(ctx, after)
+	if err != nil {
+		return nil, err
+	}
+	paused := s.Cluster.PauseCauses
+	s.Cluster.PauseCauses = nil
+	summary, err := decide.Preview(s, r.Issuer)
+	summary.PauseCauses = paused
+	return summary.Warnings(s.Now), err
 }
 
-func (r *scope) preview(ctx context.Context, after *controlplanev1.K0smotronControlPlane) ([]string, error) {
+func (r *scope) observeForPreview(
+	ctx context.Context, after *controlplanev1.K0smotronControlPlane,
+) (*state.State, error) {
 	s := &state.State{Now: r.Clock.Now(), Provider: r.Provider, ControlPlane: after.DeepCopy()}
 	capi := &clusterAdapter{cached: r.Client, live: r.Live}
 	switch err := r.readOwner(ctx, s, capi); {
@@ -45,9 +55,5 @@ func (r *scope) preview(ctx context.Context, after *controlplanev1.K0smotronCont
 	if !s.Initialized() {
 		return nil, errors.New("the control plane is not initialized yet")
 	}
-	paused := s.Cluster.PauseCauses
-	s.Cluster.PauseCauses = nil
-	summary, err := decide.Preview(s, r.Issuer)
-	summary.PauseCauses = paused
-	return summary.Warnings(s.Now), err
+	return s, nil
 }

@@ -37,6 +37,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/backup/rollback"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -171,6 +172,8 @@ func (f *fakeWorkload) ApplyConfig(
 	f.result.ConfigHash = fmt.Sprint("application ", len(f.applied))
 	return f.result.ConfigHash, nil
 }
+
+func (*fakeWorkload) Nodes(context.Context, prober.Target) ([]rollback.Node, error) { return nil, nil }
 
 func (f *fakeWorkload) ConfigStatus(context.Context, prober.Target) (clusterconfig.Status, error) {
 	f.mutex.Lock()

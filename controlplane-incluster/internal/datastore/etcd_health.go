@@ -20,6 +20,9 @@ import (
 )
 
 func (e managedEtcd) Health(p *plan.Plan) conditions.Result {
+	if active := e.Backup.Restores.Active(); e.StoppedForRollback() {
+		return conditions.False(controlplanev1.RestoringReason, "K0smotronRestore "+active.Name+" is "+active.Cause)
+	}
 	if restore := backup.ActiveRestore(e.State); restore != nil {
 		return restore.Condition(e.State)
 	}

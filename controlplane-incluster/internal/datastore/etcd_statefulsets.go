@@ -75,7 +75,7 @@ func (e managedEtcd) applyStatefulSets(p *plan.Plan, spec desired.Etcd, members 
 func (e managedEtcd) selectMemberToUpdate(p *plan.Plan, spec desired.Etcd, members []*state.Member) *state.Member {
 	var updated *state.Member
 	switch {
-	case e.ScaledToZero(): // A new template cannot be tested while no pod runs.
+	case e.ScaledToZero(), e.EtcdFrozen(): // A new template cannot be tested while no pod runs.
 	case len(members) == 1 && spec.Members == 1 && !members[0].Stopped() && e.Annotation(controlplanev1.RecoverFromAnnotation) == "":
 		if e.planCanary(p, spec, members[0].StatefulSet, p.EtcdStatefulSets[0]) {
 			updated = members[0]
@@ -113,6 +113,9 @@ func (e managedEtcd) planCanary(p *plan.Plan, spec desired.Etcd, live, set *apps
 // that of a ready member. It returns nil if there is neither.
 func (e managedEtcd) templateSource(m *state.Member) *appsv1.StatefulSet {
 	ready := e.MembersWhere(func(other *state.Member) bool { return other.StatefulSet != nil && other.Ready() })
+	if len(ready) == 0 && e.RollbackSwitched() { // The desired template may never have run.
+		ready = e.MembersWhere((*state.Member).StoppedForRecovery)
+	}
 	if m.StatefulSet != nil || len(ready) == 0 || e.IsMoveTarget() {
 		return m.StatefulSet
 	}
@@ -152,6 +155,8 @@ func (e managedEtcd) stopCause(m *state.Member) string {
 		return "etcd is recovering from another member"
 	case m.Leaving() && e.MembersListed() && m.Entry == nil:
 		return "the member was removed from etcd"
+	case e.EtcdFrozen() && len(e.K0s.Pods) == 0:
+		return "a rollback is replacing the data"
 	case e.EtcdScaledToZero():
 		return "the control plane is scaled to zero"
 	}

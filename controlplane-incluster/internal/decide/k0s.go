@@ -13,6 +13,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
@@ -110,6 +111,11 @@ func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (
 	err = cmp.Or(err, desired.CheckIngressChange(spec.Ingress, s.Identity.Endpoint), s.Settings.Err, s.Settings.ClaimsErr)
 	if err != nil || !store.Usable || p.Endpoint.Endpoint.Host == "" || len(p.Pairs) < len(s.PairSecrets) {
 		return rendering{}, err
+	}
+	// Without a running revision, the control plane could neither start nor be backed up.
+	if reason, message := backup.VersionBlocker(s); message != "" && trustedRevision(s) != nil {
+		p.Block(controlplanev1.ConfigurationAppliedCondition, reason, message)
+		return rendering{}, nil
 	}
 	k0s := desired.K0s{
 		Names: s.Names(), Settings: spec.ControlPlaneSettings, Release: release, Endpoint: p.Endpoint.Endpoint,
@@ -259,9 +265,12 @@ func deploymentEvent(s *state.State, next *appsv1.Deployment, inputs string) pla
 		)
 	case ptr.Deref(live.Spec.Replicas, 1) != s.K0sReplicas():
 		cause := fmt.Sprint("spec.replicas is ", s.SpecReplicas())
-		if s.IsMoveSource() {
+		switch {
+		case s.IsMoveSource():
 			cause = "a move was requested"
-		} else if s.K0sReplicas() > s.SpecReplicas() {
+		case s.StoppedForRollback():
+			cause = "a rollback is replacing the data"
+		case s.K0sReplicas() > s.SpecReplicas():
 			cause = "deleting workers requires the API server"
 		}
 		return plan.Eventf(plan.Scaled, "Scaled Deployment %s to %d: %s", live.Name, s.K0sReplicas(), cause)

@@ -11,10 +11,12 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -27,18 +29,31 @@ const briefOutage = "; the API will be unavailable briefly"
 // Preview describes the restarts and the scaling that the plan of [Decide] leads to. s needs no probe result.
 // It returns an error if the plan could not be computed.
 func Preview(s *state.State, issuer pki.Issuer) (preview.Summary, error) {
+	s, waits := afterBackup(s)
 	p := Decide(s, issuer)
 	if expanded := afterExpansion(s, p); expanded != nil {
 		p = Decide(expanded, issuer)
 	}
 	summary := preview.Summary{Blockers: specBlockers(s, p), RolloutAfter: s.ControlPlane.Spec.Rollout.After.Time}
 	if p.Deployment != nil {
-		summary.Actions = describeScaling(s)
+		summary.Actions = slices.Concat(waits, describeScaling(s))
 		if !s.ScaledToZero() {
 			summary.Actions = slices.Concat(summary.Actions, describeK0sRollout(s, p.Deployment), describeEtcd(s, p))
 		}
 	}
 	return summary, errors.Join(slices.Collect(maps.Values(p.Failed))...)
+}
+
+// afterBackup returns the snapshot in which an upgrade no longer waits for a backup, and describes that wait.
+func afterBackup(s *state.State) (*state.State, []string) {
+	if reason, message := backup.VersionBlocker(s); message == "" || reason != controlplanev1.WaitingForBackupReason {
+		return s, nil
+	}
+	next := *s
+	next.ControlPlane = s.ControlPlane.DeepCopy()
+	next.ControlPlane.Annotations = labels.Merge(s.ControlPlane.Annotations,
+		labels.Set{controlplanev1.SkipUpgradeBackupAnnotation: fmt.Sprint("v1.", s.RunningMinor()+1)})
+	return &next, []string{"waits for a verified backup"}
 }
 
 // afterExpansion returns the snapshot in which the planned volume expansions have completed, or nil if there are none.
@@ -73,7 +88,7 @@ func specBlockers(s *state.State, p *plan.Plan) []string {
 		blocker := p.Blocked[condition]
 		unusable := condition == controlplanev1.EtcdClusterHealthyCondition && !datastore.For(s).Connection().Usable
 		if unusable || p.Deployment == nil || blocker.Reason == controlplanev1.InvalidConfigurationReason ||
-			blocker.Reason == controlplanev1.HostNameConflictReason {
+			blocker.Reason == controlplanev1.HostNameConflictReason || blocker.Reason == controlplanev1.RestoringReason {
 			messages = append(messages, blocker.Message)
 		}
 	}

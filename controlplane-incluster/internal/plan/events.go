@@ -37,6 +37,8 @@ const (
 	RestoreAccepted  = "RestoreAccepted"
 	SnapshotRestored = "SnapshotRestored"
 	RestoreSkipped   = "RestoreSkipped"
+	RestoreFailed    = "RestoreFailed"
+	NodesMismatched  = "NodesMismatched"
 	ReadyToMove      = "ReadyToMove"
 )
 

@@ -30,6 +30,7 @@ func installDataCommand(flags *pflag.FlagSet) func(context.Context) error {
 	flags.StringVar(&r.To, "to", "", "Data directory of etcd, which does not exist yet.")
 	flags.StringVar(&r.Storage, "storage", "", "Required UID of the kube-system namespace; empty accepts any UID.")
 	flags.StringVar(&r.Snapshot, "snapshot", "", "Name of the source snapshot.")
+	flags.BoolVar(&r.RevokeTokens, "revoke-tokens", false, "Remove all bootstrap tokens from the data.")
 	flags.Int64Var(&r.Quota, "quota", 0, "Quota of etcd on this volume, in bytes.")
 	return func(context.Context) error { return r.Install() }
 }
@@ -54,6 +55,8 @@ type RestoredData struct {
 	Snapshot string
 	// Quota is the size in bytes above which etcd would reject all writes.
 	Quota int64
+	// RevokeTokens removes the bootstrap tokens before any API server can accept them.
+	RevokeTokens bool
 }
 
 // Install moves the data to the etcd data directory. It rejects another cluster's data, which would make the kubelets stop
@@ -73,6 +76,11 @@ func (r RestoredData) Install() error {
 	database := filepath.Join(from, "member", "snap", "db")
 	if err := cmp.Or(etcdsnapshot.CheckCluster(database, r.Storage), etcdsnapshot.ViewKeys(database, r.checkSize)); err != nil {
 		return err
+	}
+	if r.RevokeTokens {
+		if err := revokeTokens(database); err != nil {
+			return fmt.Errorf("revoking the join tokens: %w", err)
+		}
 	}
 	text := originFormat().Encode(origin{Snapshot: r.Snapshot})
 	if err := errors.Join(os.WriteFile(marker, []byte(text), modeFile), os.Rename(from, r.To)); err != nil {

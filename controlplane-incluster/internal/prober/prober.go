@@ -30,6 +30,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/backup/rollback"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/health"
@@ -90,6 +91,7 @@ func New(options workload.DirectOptions, fieldOwner string) *Prober {
 	kinds := meta.NewDefaultRESTMapper(nil)
 	kinds.Add(configVersion().WithKind("ClusterConfig"), meta.RESTScopeNamespace)
 	kinds.Add(corev1.SchemeGroupVersion.WithKind("Event"), meta.RESTScopeNamespace)
+	kinds.Add(corev1.SchemeGroupVersion.WithKind("Node"), meta.RESTScopeRoot)
 	health.AddKinds(kinds)
 	nodepolicy.AddKinds(kinds)
 	options.Mapper = kinds
@@ -317,6 +319,16 @@ func (p *Prober) ConfigStatus(ctx context.Context, target Target) (clusterconfig
 	}
 	defer direct.Close()
 	return cluster.Status(ctx, configVersion())
+}
+
+// Nodes lists the Nodes of the workload cluster.
+func (p *Prober) Nodes(ctx context.Context, target Target) ([]rollback.Node, error) {
+	direct, cluster, err := p.connect(target)
+	if err != nil {
+		return nil, err
+	}
+	defer direct.Close()
+	return rollback.ListNodes(ctx, cluster.Client)
 }
 
 // connect returns a connection that only reaches the pods of the target. The caller must close it.

@@ -74,6 +74,14 @@ func (m *Member) NotRunning() bool {
 		})
 }
 
+// PodGone reports whether the member is scaled to zero and its pod has terminated. Until the StatefulSet controller has
+// observed the scale-down, it may recreate the pod and the claim.
+func (m *Member) PodGone() bool {
+	set := m.StatefulSet
+	return set != nil && m.Pod == nil && ptr.Deref(set.Spec.Replicas, 1) == 0 &&
+		set.Status.ObservedGeneration == set.Generation
+}
+
 // Membership returns the record on the member's StatefulSet, or the zero value.
 func (m *Member) Membership() stored.MembershipRecord {
 	if m.StatefulSet == nil {
@@ -261,9 +269,7 @@ func (s *State) memberState(m *Member) etcd.MemberState {
 		member.Learner, member.Leader = m.Entry.Learner, m.Entry.Leader
 	}
 	if set != nil {
-		// Until the StatefulSet controller has observed the scale-down, it may recreate the pod and the claim.
-		member.PodGone = m.Pod == nil && ptr.Deref(set.Spec.Replicas, 1) == 0 &&
-			set.Status.ObservedGeneration == set.Generation
+		member.PodGone = m.PodGone()
 		member.KnownGood = s.AnyMember(func(other *Member) bool {
 			return other.StatefulSet != nil && desired.HasRunTemplateOf(other.StatefulSet, set)
 		})

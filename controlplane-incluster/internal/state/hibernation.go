@@ -58,7 +58,7 @@ func (s *State) ScaledToZero() bool {
 
 // K0sReplicas returns the desired number of k0s pods.
 func (s *State) K0sReplicas() int32 {
-	if s.ScaledToZero() {
+	if s.ScaledToZero() || s.StoppedForRollback() {
 		return 0
 	}
 	if s.K0s.Revision.SingleNode() {

@@ -21,6 +21,9 @@ func (s *State) CheckRecreatedSpec() error {
 		return nil
 	}
 	recorded.Minors = s.runningMinors()
+	if s.Backup.Restores.PermitsVersion(s.ControlPlane.Spec.Version) {
+		recorded.Minors = nil
+	}
 	return recorded.Check(s.ControlPlane, s.Identity.Endpoint)
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
+	"github.com/k0smotron/k0smotron/shared/backup/rollback"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/health"
@@ -141,6 +142,9 @@ type Backup struct {
 	RestoreRequests []controlplanev1.K0smotronRestore
 	RestoreJob      *batchv1.Job
 	RestorePods     []corev1.Pod
+	// Workers is only read to check a downgrade or a finished restore. WorkersErr is set if it is incomplete.
+	Workers    rollback.Inventory
+	WorkersErr error
 	// MoveJob takes the final snapshot of a move.
 	MoveJob *batchv1.Job
 	// JobWarning explains why the Job of a restore or a move has no pod.

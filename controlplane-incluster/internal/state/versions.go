@@ -60,6 +60,9 @@ func (k *K0s) revisionVersions() []k0sversion.Version {
 
 // runningMinors returns the Kubernetes minor versions of the ready pods, or of the pods that were last ready.
 func (s *State) runningMinors() []int {
+	if s.RollbackSwitched() && len(s.K0s.Pods) == 0 {
+		return []int{s.Rollback().Minor}
+	}
 	versions := s.K0s.RunningVersions()
 	if len(versions) == 0 {
 		if recorded := desired.RecordedConstraints(s.IdentitySecret).Minors; len(recorded) > 0 || !s.Initialized() {

@@ -14,6 +14,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 )
 
 // keepEndpoint copies spec.controlPlaneEndpoint from the stored object if an update omits it. The controller sets the
@@ -46,8 +47,12 @@ func (c ControlPlane) validateRecreation(
 			continue
 		}
 		recorded, err := desired.RecordedIdentity(cluster, controlPlane, secret)
+		constraints := desired.RecordedConstraints(secret)
+		if catalog.ResultsFormat().Get(secret).Restores.PermitsVersion(controlPlane.Spec.Version) {
+			constraints.Minors = nil
+		}
 		if err == nil {
-			err = desired.RecordedConstraints(secret).Check(controlPlane, recorded.Endpoint)
+			err = constraints.Check(controlPlane, recorded.Endpoint)
 		}
 		if err != nil {
 			return field.ErrorList{field.Forbidden(field.NewPath("spec"), "Cluster "+cluster.Name+" already has data: "+

@@ -22,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -47,6 +48,9 @@ func (c ControlPlane) SetupWithManager(mgr ctrl.Manager) error {
 			WithValidator(Template{}).
 			Complete()
 	}
+	if err == nil {
+		err = ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronRestore{}).WithValidator(c.PreviewRestore).Complete()
+	}
 	if err != nil {
 		return fmt.Errorf("registering webhooks: %w", err)
 	}
@@ -60,6 +64,8 @@ type ControlPlane struct {
 	AllowUnsafePatches bool
 	// Preview describes the effects of an update in a dry run. It is optional.
 	Preview preview.Func[*controlplanev1.K0smotronControlPlane]
+	// PreviewRestore is optional.
+	PreviewRestore RestorePreview
 	// Namespace is the namespace of the manager's pod, or empty.
 	Namespace string
 	// live reads from the API server. It is nil without a manager.
@@ -220,10 +226,11 @@ func endpointWarning(before, after *controlplanev1.K0smotronControlPlane) admiss
 	}
 }
 
-// validateVersion checks a new version against the running versions.
+// validateVersion checks a new version against the running versions. The controller repeats the check for a rollback.
 func validateVersion(before *controlplanev1.K0smotronControlPlane, version string) field.ErrorList {
 	requested, err := k0sversion.Parse(version)
-	if err != nil || before.Spec.Version == version {
+	if err != nil || before.Spec.Version == version ||
+		catalog.ResultsFormat().Get(before).Restores.PermitsVersion(version) {
 		return nil
 	}
 	if err := k0sversion.CheckChange(before.Status.Versions, requested); err != nil {

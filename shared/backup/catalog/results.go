@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -108,6 +109,12 @@ func (r Restores) Find(object metav1.Object, snapshot string) (Restore, bool) {
 		return all[i].Skipped("the record of its progress was lost"), true
 	}
 	return all[i], true
+}
+
+// PermitsVersion reports whether the active request starts the minor version of a k0s version.
+func (r Restores) PermitsVersion(text string) bool {
+	version, err := k0sversion.Parse(text)
+	return err == nil && k0sversion.CheckSupported(version) == nil && version.Minor() == r.Active().Progress.Minor
 }
 
 // Confirmations returns the number of confirmations that the cluster has used.

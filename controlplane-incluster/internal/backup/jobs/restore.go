@@ -41,6 +41,8 @@ type Restore struct {
 	Storage string
 	// Quota is the largest database that fits the volume, in bytes.
 	Quota int64
+	// RevokeTokens removes the join tokens, some of which may have been revoked after the snapshot.
+	RevokeTokens bool
 	// Now determines the cluster token and the revision bump.
 	Now time.Time
 }
@@ -70,6 +72,9 @@ func (b Builder) Restore(r Restore) *batchv1.Job {
 		fmt.Sprintf("--bump-revision=%d", snapshots.RevisionBump(r.From.Snapshot, r.Now)), "--mark-compacted"))
 	pod.Containers = []corev1.Container{b.shared().Step(steps.ContainerInstall, mounts, "--staging="+stagingPath, "--to="+etcd.DataDir,
 		"--storage="+r.Storage, "--snapshot="+r.From.Snapshot, fmt.Sprintf("--quota=%d", r.Quota))}
+	if r.RevokeTokens {
+		pod.Containers[0].Args = append(pod.Containers[0].Args, "--revoke-tokens")
+	}
 	job := b.job(desired.RoleRestore, b.Names.Restore(r.Claim, r.From), steps.RestoreTimeout, pod)
 	// The pod runs in place of etcd. With the priority of backups, it would wait for them on full nodes.
 	job.Spec.Template.Spec.PriorityClassName = cmp.Or(b.Settings.PriorityClassName, b.Etcd.Spec.PriorityClassName)

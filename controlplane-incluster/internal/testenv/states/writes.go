@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
@@ -40,6 +41,23 @@ func (s *Snapshot) Advance() Result {
 	s.ControlPlane.Status = result.Status
 	s.derive()
 	return result
+}
+
+// AdvanceUntil is like Advance for a manager that exits as soon as it has made limit writes. It reports no status, and
+// returns the number of writes.
+func (s *Snapshot) AdvanceUntil(limit int) (writes int) {
+	s.t.Helper()
+	s.derive()
+	p := decide.Decide(s.State, s.Issuer())
+	require.Empty(s.t, p.Failed)
+	for _, action := range Actions[plan.Action](Result{Plan: p}) {
+		if writes < limit && s.describe(action) != "" {
+			s.execute(action)
+			writes++
+		}
+	}
+	s.derive()
+	return writes
 }
 
 func (s *Snapshot) execute(action plan.Action) {
