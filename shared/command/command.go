@@ -17,8 +17,16 @@ import (
 	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
-// Commands maps subcommand names to functions that register flags and return the command to run. All flags are required.
+// Commands maps subcommand names to functions that register flags and return the command to run. Flags are required
+// unless they are [Optional].
 type Commands map[string]func(flags *pflag.FlagSet) func(ctx context.Context) error
+
+const optionalKey = "optional"
+
+// Optional lets a container omit a registered flag.
+func Optional(flags *pflag.FlagSet, name string) {
+	flags.Lookup(name).Annotations = map[string][]string{optionalKey: nil}
+}
 
 // Has reports whether args starts with one of the subcommands.
 func (c Commands) Has(args []string) bool { return len(args) > 0 && c[args[0]] != nil }
@@ -37,7 +45,7 @@ func (c Commands) Run(ctx context.Context, args []string) error {
 	}
 	var missing error
 	flags.VisitAll(func(flag *pflag.Flag) {
-		if !flag.Changed {
+		if _, optional := flag.Annotations[optionalKey]; !flag.Changed && !optional {
 			missing = errors.Join(missing, fmt.Errorf("%s requires --%s: %s", args[0], flag.Name, flag.Usage))
 		}
 	})

@@ -22,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 	"github.com/k0smotron/k0smotron/shared/backup/etcdsnapshot"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -46,6 +47,7 @@ func verifyCommand(flags *pflag.FlagSet) func(context.Context) error {
 	flags.IntVar(&v.Retention.Latest, "keep", 0, "Number of verified snapshots to retain.")
 	flags.IntVar(&v.Retention.Days, "keep-days", 0, "Number of days whose first snapshot is also retained.")
 	flags.StringArrayVar(&v.Retention.Pinned, "pin", nil, "Snapshot that must be retained.")
+	command.Optional(flags, "pin")
 	return func(ctx context.Context) error {
 		var err error
 		if v.Health, err = sidecar.NewHealth(*pkiDir, *port, *storage); err != nil {

@@ -19,9 +19,11 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/backup"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/pod"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/steps"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -119,5 +121,15 @@ func TestValidate_NamesAlternative(t *testing.T) {
 		errs := backup.Validate(field.NewPath("spec"), spec.Backup, spec.Jobs, spec.K0sConfigSpec)
 		require.Len(t, errs, 1, text)
 		assert.ErrorContains(t, errs[0], want)
+	}
+}
+
+func TestJobs_PassFlagsOfTheirCommands(t *testing.T) {
+	t.Setenv(command.EnvNamespaceHash, "other") // Stops each command after it has checked its flags.
+	s := newSource(t, bucketSpec)
+	for _, c := range append(jobOf(t, s, "").Spec.Template.Spec.InitContainers, jobOf(t, s, "a").Spec.Template.Spec.InitContainers...) {
+		if args := slices.Concat(c.Command, c.Args); args[0] == "/manager" {
+			assert.ErrorContains(t, pod.Commands().Run(t.Context(), args[1:]), "copied from another namespace", c.Name)
+		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
@@ -57,6 +58,7 @@ func (s *Snapshotter) AddFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.Volume, "volume", "", "Directory that stores the snapshots.")
 	flags.StringVar(&s.Dir, "dir", "", "Subdirectory for this cluster's snapshots.")
 	flags.StringVar(&s.Label, "label", "", "End of the name of the snapshot.")
+	command.Optional(flags, "label")
 	flags.StringVar(&s.Work, "work", "", "Scratch directory shared with the verification containers.")
 	flags.StringVar(&s.Report, "report", "", "File to which the snapshot metadata is written for the manager.")
 }

@@ -14,7 +14,9 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup/jobs"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	subcommands "github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
 	"github.com/k0smotron/k0smotron/shared/backup/steps"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -126,5 +128,16 @@ func TestBackup_RunsOnK0sNodeOnlyForSharedClaim(t *testing.T) {
 		assert.Equal(t, tc.pinned, len(required) == 1, tc)
 		assert.Equal(t, tc.pinned, pods[0].Spec.NodeSelector["pool"] == "a", tc)
 		assert.Equal(t, "a", pods[2].Spec.NodeSelector["pool"], "the volume must be created where etcd runs")
+	}
+}
+
+func TestJobs_PassFlagsOfTheirCommands(t *testing.T) {
+	t.Setenv(command.EnvNamespaceHash, "other") // Stops each command after it has checked its flags.
+	for _, template := range render(t, "backup: {claimName: a}", jobs.Backup{}) {
+		for name, c := range containers(template) {
+			if args := slices.Concat(c.Command, c.Args); args[0] == "/manager" {
+				assert.ErrorContains(t, subcommands.Run(t.Context(), args[1:]), "copied from another namespace", name)
+			}
+		}
 	}
 }
