@@ -175,6 +175,7 @@ linters:
             - "**/shared/etcddb/*.go"
             - "**/internal/etcd/**"
             - "**/shared/identity/*.go"
+            - "**/shared/encryption/*.go"
             - "**/shared/k0sconfig/**"
             - "**/shared/k0sversion/**"
             - "!$test"

@@ -71,6 +71,10 @@ nav:
   - network-access.md
 - Control planes:
   - GitOps: gitops.md
+  - Encryption and authentication:
+    - encryption.md
+    - kms.md
+    - oidc.md
   - Hosted:
     - Overview: hosted/README.md
     - hosted/production.md
@@ -153,6 +157,7 @@ nav:
   - architecture.md
   - Design records:
     - design/identity.md
+    - design/encryption.md
     - design/etcd-statefulsets.md
     - design/backup-verification.md
     - design/node-proxy.md

@@ -52,6 +52,7 @@ func TestTroubleshooting_CoversConditionsAndReasons(t *testing.T) {
 	} {
 		assertDocumented(t, page, constants(t, provider+"/api", "(Condition|Reason)$")...)
 	}
+	assertDocumented(t, "docs/encryption.md", constants(t, "shared/encryption", "(Condition|Reason)$")...)
 	for _, source := range []string{"shared/contract", "shared/workload"} {
 		assertDocumented(
 			t,
@@ -77,6 +78,7 @@ func TestReference_CoversEvents(t *testing.T) {
 	assertDocumented(t, page, constants(t, "bootstrap/internal", "^event[A-Z]")...)
 	assertDocumented(t, page, constants(t, "shared/backup", "^event[A-Z]")...)
 	assertDocumented(t, page, constants(t, "shared/identity", "^event[A-Z]")...)
+	assertDocumented(t, page, constants(t, "shared/encryption", "^[Ee]vent[A-Z]")...)
 	assertDocumented(t, page, constants(t, "controlplane-machines/internal", "^event[A-Z]")...)
 	assertDocumented(t, page, constants(t, "controlplane-incluster/internal/plan/events.go", ".")...)
 }

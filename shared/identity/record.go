@@ -47,6 +47,8 @@ type Record struct {
 	Storage string `json:"storage,omitempty"`
 	// Keys are the fingerprints of the public keys of the CAs and the ServiceAccount key pair.
 	Keys map[pki.Purpose]string `json:"keys,omitempty"`
+	// EncryptionKeys are the names of the keys that may have encrypted Secrets.
+	EncryptionKeys []string `json:"encryptionKeys,omitempty"`
 	// Endpoint is the address that machines and kubeconfigs use.
 	Endpoint Endpoint `json:"endpoint,omitzero"`
 	// Prefix is the etcd key prefix of a hosted cluster, unless it is the default.

@@ -29,6 +29,7 @@ func TestRecord_Format(t *testing.T) {
 	sample := recordFor("zoo", "tiger", "1")
 	sample.Keys, sample.Prefix, sample.Database = map[pki.Purpose]string{pki.KubernetesCA: "ab"}, "/lion", "cd"
 	sample.Endpoint = identity.Endpoint{Host: "a", Port: 1, KonnectivityHost: "b", KonnectivityPort: 2, Source: "User"}
+	sample.EncryptionKeys = []string{"key-1-66687aad"}
 	testenv.GoldenRecord(t, identity.Format(), sample)
 }
 

@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -129,6 +130,9 @@ func (d *Direct) Client() (client.Client, error) {
 	return c, nil
 }
 
+// Transport returns the arguments for a typed client whose responses are limited.
+func (d *Direct) Transport() (*rest.Config, *http.Client) { return d.config, d.http }
+
 // Close closes idle connections. It does not interrupt active requests.
 func (d *Direct) Close() { d.transport.CloseIdleConnections() }
 
@@ -155,15 +159,22 @@ func (d *Direct) Probe(ctx context.Context, path string) ProbeResult {
 // StorageID returns the UID of the kube-system namespace. The namespace is created only once, so its UID identifies the
 // datastore. If the request fails, the UID is empty and the result describes the failure.
 func (d *Direct) StorageID(ctx context.Context) (string, ProbeResult) {
+	system, result := d.SystemNamespace(ctx)
+	return string(system.UID), result
+}
+
+// SystemNamespace is like [Direct.StorageID], but returns all metadata of the namespace.
+func (d *Direct) SystemNamespace(ctx context.Context) (metav1.ObjectMeta, ProbeResult) {
 	body, result := d.get(ctx, "/api/v1/namespaces/"+metav1.NamespaceSystem)
 	if !result.OK() {
-		return "", result
+		return metav1.ObjectMeta{}, result
 	}
 	namespace := &metav1.PartialObjectMetadata{}
 	if err := json.Unmarshal(body, namespace); err != nil {
-		return "", ProbeResult{Message: "the API server's response is not a Namespace"}
+		return metav1.ObjectMeta{}, ProbeResult{Message: "the API server's response is not a Namespace"}
 	}
-	return limits.Line(string(namespace.UID)), result
+	namespace.UID = types.UID(limits.Line(string(namespace.UID)))
+	return namespace.ObjectMeta, result
 }
 
 // get sends a GET request for a path, which may include a query string.

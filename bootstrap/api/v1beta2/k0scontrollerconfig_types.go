@@ -113,7 +113,32 @@ type K0sControllerConfigSpec struct {
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^v1[.]([0-9]|[12][0-9]|3[0-4]|35[.][0-4]|36[.]0)([.+-]|$)')",message="version is too old: use v1.35.5 or later, excluding v1.36.0"
 	Version string `json:"version,omitempty"`
 
+	// secretsEncryption configures the API server with keys from the Secret <cluster>-k0s-encryption. K0sControlPlane sets it.
+	// +optional
+	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="secretsEncryption is immutable; replace the Machine instead"
+	SecretsEncryption ControllerEncryption `json:"secretsEncryption,omitempty,omitzero"`
+
 	K0sConfigSpec `json:",inline"`
+}
+
+// ControllerEncryption selects the keys with which one API server encrypts Secrets.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.writeKey) || self.writeKey in self.keys",message="writeKey must be one of keys"
+type ControllerEncryption struct {
+	// keys are the names of the keys that the API server can read.
+	// +required
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=256
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=32
+	Keys []string `json:"keys,omitempty"`
+
+	// writeKey is the key with which the API server writes. Defaults to writing plain text.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=32
+	WriteKey string `json:"writeKey,omitempty"`
 }
 
 // K0sControllerConfig bootstraps a Machine as a k0s controller. The provider generates user data that installs k0s and

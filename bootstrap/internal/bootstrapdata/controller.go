@@ -8,6 +8,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -83,6 +84,7 @@ func BuildController(c Controller) (Data, error) {
 		commandFiles("pre-k0s", c.Spec.PreK0sCommands),
 		commandFiles("post-k0s", c.Spec.PostK0sCommands),
 		pkiFiles(c),
+		encryptionFiles(c),
 	)
 	data := buildData(files, c.Spec.InstallSpec, c.Inputs, dataDir(c.Spec.Args))
 	return data, checkPaths(data.Files)
@@ -94,6 +96,9 @@ func effectiveConfig(c Controller) (k0sconfig.Config, error) {
 		return k0sconfig.Config{}, err
 	}
 	inputs := k0sconfig.Inputs{Version: c.Version}
+	for _, file := range encryptionFiles(c) {
+		inputs.APIServerExtraArgs = map[string]string{encryption.Flag: file.Path}
+	}
 	if selectsAddress(c.Spec.InstallSpec) {
 		inputs.NodeAddress = addressPlaceholder
 	}
@@ -142,6 +147,15 @@ func dataFile(c Controller) string {
 }
 
 func pkiDir(c Controller) string { return dataDir(c.Spec.Args) + "/pki" }
+
+// encryptionFiles returns the keys for Secrets, unless the user has replaced them with their own configuration. The API
+// server runs as its own user, with the group of root.
+func encryptionFiles(c Controller) []File {
+	if len(c.EncryptionConfig) == 0 || k0sconfig.Flags(c.K0s, "api")[encryption.Flag] != "" {
+		return nil
+	}
+	return []File{{Path: dataDir(c.Spec.Args) + "/secrets-encryption.yaml", Content: c.EncryptionConfig, Permissions: "0640"}}
+}
 
 // pkiFiles returns the certificates and keys at the paths that k0s checks before it generates its own.
 //

@@ -77,6 +77,8 @@ type Inputs struct {
 	DataSource string
 	// Snapshot is set for a controller with the role Restoring.
 	Snapshot staged.Download
+	// EncryptionConfig is the file for spec.secretsEncryption, or empty if that field is unset.
+	EncryptionConfig []byte
 }
 
 // buildData combines the generated files with the user's files and system settings.

@@ -62,6 +62,7 @@ const (
 // +kubebuilder:validation:XValidation:rule="!has(self.backup) || !has(self.storage) || !has(self.storage.type) || self.storage.type == 'etcd'",message="backup requires storage.type etcd; back up an external datastore with its own tools",fieldPath=".backup"
 // +kubebuilder:validation:XValidation:rule="!has(self.persistence) || !has(self.storage) || !has(self.storage.kine) || !has(self.storage.kine.dataSourceURL) || !self.storage.kine.dataSourceURL.matches('^(sqlite|file:)')",message="persistence cannot store the SQLite database in storage.kine.dataSourceURL because k0s pods have no persistent volume; remove storage.type and storage.kine to use etcd, or use an external database",fieldPath=".persistence"
 // +kubebuilder:validation:XValidation:rule="has(self.remoteHostCluster) == has(oldSelf.remoteHostCluster)",message="remoteHostCluster cannot be added or removed, because the data would stay behind; restore a snapshot into a new Cluster instead",fieldPath=".remoteHostCluster"
+// +kubebuilder:validation:XValidation:rule="!has(self.secretsEncryption) || !has(self.backup) || !has(self.backup.claimName) || has(self.backup.keySecretName)",message="with secretsEncryption, backups to a volume need an age key to protect the keys that they contain; set backup.keySecretName",fieldPath=".backup"
 type ControlPlaneSettings struct {
 	// image is the k0s image repository, optionally with a tag. Without a tag, the tag is derived from version. A tag must
 	// be a k0s build of the same Kubernetes version, for example v1.36.3-k0s.2. Defaults to ghcr.io/k0sproject/k0s.
@@ -126,6 +127,11 @@ type ControlPlaneSettings struct {
 	// valid for one year and are renewed automatically.
 	// +optional
 	Certificates *CertificatesSpec `json:"certificates,omitempty"`
+
+	// secretsEncryption encrypts Secrets at rest. Adding it or rotating the key restarts the k0s pods twice. Removing it
+	// decrypts the Secrets. It cannot be combined with the API server flag encryption-provider-config.
+	// +optional
+	SecretsEncryption SecretsEncryptionSpec `json:"secretsEncryption,omitempty,omitzero"`
 
 	// backup configures etcd snapshots. Each snapshot is verified with a test restore. Requires storage.type etcd.
 	// +optional

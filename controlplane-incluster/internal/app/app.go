@@ -33,6 +33,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
 	"github.com/k0smotron/k0smotron/shared/backup/runner"
 	"github.com/k0smotron/k0smotron/shared/command"
+	"github.com/k0smotron/k0smotron/shared/encryption/rewrite"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/metrics"
@@ -161,6 +162,9 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		},
 		Events:     events.NewRecorder(mgr.GetClient(), providerName),
 		SyncPeriod: o.Manager.SyncPeriod,
+	}
+	if reconciler.Rewrites, err = rewrite.AddQueue(mgr, reconciler.Events); err != nil {
+		return err
 	}
 	reconciler.Management, reconciler.Hosts = mgr.GetClient(), remote.NewPool(direct, controller.WatchedOnHost())
 	reconciler.Hosts.MaxWorkers = max(1, o.Manager.Concurrency(controller.Kind).MaxConcurrentReconciles*2/3)

@@ -61,7 +61,9 @@ type simulator struct {
 	restoreError, backupError string
 	// gitVersion is the spec.version that a GitOps tool applies as soon as admission permits it.
 	gitVersion string
-	uids       int
+	// keys is nil unless the simulation rotates encryption keys.
+	keys *keyState
+	uids int
 }
 
 func newSimulator(t *testing.T, version string, members int) *simulator {
@@ -131,7 +133,7 @@ func (s *simulator) run(limit int) bool {
 		if limit -= writes; limit == 0 {
 			return true
 		}
-		if s.runBackups() || writes > 0 {
+		if s.runBackups() || writes > 0 || s.keys != nil && s.keys.rolling {
 			idle = -1
 		}
 		idle++
@@ -280,7 +282,10 @@ func (s *simulator) serve(data *dataset) {
 
 // runK0s checks the invariants of the API servers. live may be nil.
 func (s *simulator) runK0s(live *dataset) {
-	if s.K0s.Pods, s.Probe.StatusCode = nil, 0; s.K0s.Deployment != nil {
+	if s.Probe.StatusCode = 0; s.keys != nil {
+		s.rollK0s()
+		s.serveSecrets(live)
+	} else if s.K0s.Pods = nil; s.K0s.Deployment != nil {
 		s.RunK0s()
 	}
 	if len(s.K0s.Pods) == 0 {

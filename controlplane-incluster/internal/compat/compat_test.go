@@ -64,6 +64,10 @@ func (healthyCluster) ApplyConfig(context.Context, prober.Target, *unstructured.
 	return "applied", nil
 }
 
+func (healthyCluster) Connect(prober.Target) (client.Client, func(), error) {
+	return nil, nil, http.ErrNotSupported
+}
+
 func (healthyCluster) ProbeNow(client.ObjectKey) {}
 
 func (healthyCluster) Nodes(context.Context, prober.Target) ([]rollback.Node, error) { return nil, nil }

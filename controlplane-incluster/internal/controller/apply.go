@@ -138,6 +138,11 @@ func (e *executor) executeAction(ctx context.Context) error {
 		}
 	case plan.PatchMetadata:
 		return e.patchMetadata(ctx, action)
+	case plan.PatchData:
+		e.changed = true
+		return e.writer.PatchData(ctx, action.Secret, action.Updated)
+	case plan.RewriteSecrets:
+		return e.rewriteSecrets()
 	case plan.ExpandVolume:
 		return e.expandVolume(ctx, action)
 	case plan.MemberChange:

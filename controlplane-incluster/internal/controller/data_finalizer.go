@@ -44,7 +44,8 @@ func isHostAccess(_ string, labels map[string]string) bool {
 
 func mayBeProtected(name string, labels map[string]string) bool {
 	role := desired.Role(labels[contract.RoleLabel])
-	return role == desired.RoleEtcd || role == desired.RoleIdentity || hasPairName(name, labels)
+	return role == desired.RoleEtcd || role == desired.RoleIdentity || role == desired.RoleEncryption ||
+		hasPairName(name, labels)
 }
 
 func hasPairName(name string, labels map[string]string) bool {

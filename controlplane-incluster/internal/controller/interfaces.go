@@ -29,6 +29,8 @@ type WorkloadClusters interface {
 	ConfigStatus(ctx context.Context, target prober.Target) (clusterconfig.Status, error)
 	// Nodes lists the Nodes of the workload cluster.
 	Nodes(ctx context.Context, target prober.Target) ([]rollback.Node, error)
+	// Connect returns a client, and a function that closes it and schedules a probe.
+	Connect(target prober.Target) (client.Client, func(), error)
 	// ProbeNow schedules an immediate probe.
 	ProbeNow(controlPlane client.ObjectKey)
 	// Forget stops probing a control plane.
@@ -39,6 +41,8 @@ type WorkloadClusters interface {
 type EtcdMembers interface {
 	// Change performs one membership change. It fails without any change if etcd's member list differs from members.
 	Change(ctx context.Context, access etcdclient.Access, members []etcd.Member, step plan.MemberChange) error
+	// Purge removes old revisions and unencrypted CAs from all members.
+	Purge(ctx context.Context, access etcdclient.Access) error
 	// Record reads the cluster identity that a backup stored in etcd. Without one, it only detects the key prefix.
 	Record(ctx context.Context, access etcdclient.Access) (*snapshots.Record, error)
 }

@@ -85,7 +85,7 @@ func (r *Reconciler) readChildren(ctx context.Context, s *state.State, capi *clu
 	// Each function may depend on the results of the earlier ones.
 	for _, read := range []func(context.Context, *state.State) error{
 		capi.readWorkers, r.readIdentity, r.readRestoreRequests, r.readCertificates, r.readService, r.readDatastore,
-		r.readK0s, r.readBackups,
+		r.readK0s, r.readEncryption, r.readBackups,
 		r.readSettings, r.readNetworkPolicies,
 		r.readMonitoring,
 		r.readDatabaseOwner, r.readAllVolumes, r.readHostCopies,

@@ -24,6 +24,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv/previews"
+	"github.com/k0smotron/k0smotron/shared/testenv/secretstore"
 )
 
 func TestPreview_MatchesControllerForEveryField(t *testing.T) {
@@ -127,6 +128,8 @@ func (f previewFixture) expandVolumes() {
 func (f previewFixture) observeEffects() (effects []string, messages string) {
 	f.t.Helper()
 	before, setsBefore := f.deployment().Spec, f.etcdSets()
+	rewrites, generation := &secretstore.Recorder{}, f.deployment().Generation
+	f.reconciler.Rewrites = rewrites
 	f.converge()
 	after, sets := f.deployment().Spec, f.etcdSets()
 	add := func(observed bool, format string, args ...any) {
@@ -141,6 +144,8 @@ func (f previewFixture) observeEffects() (effects []string, messages string) {
 	overlap := after.Strategy.RollingUpdate != nil && after.Strategy.RollingUpdate.MaxUnavailable.IntVal < to
 	add(rolled && overlap, "restarts the API server without downtime")
 	add(rolled && !overlap, "restarts the API server; the API will be unavailable briefly")
+	add(f.deployment().Generation > generation+1, "restarts the API server again to activate the encryption key")
+	add(rewrites.Last.ID != "", "then rewrites all Secrets %s", rewrites.Last.Description())
 	add(len(setsBefore) != len(sets), "scales the etcd members from %d to %d", len(setsBefore), len(sets))
 	if len(sets) > 0 {
 		_, previous := desired.EtcdImages(&setsBefore[0])

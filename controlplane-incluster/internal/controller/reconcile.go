@@ -31,6 +31,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/shard"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/encryption/rewrite"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/quorum"
@@ -53,6 +54,7 @@ type Reconciler struct {
 	Logs      LogReader
 	Workloads WorkloadClusters
 	Members   EtcdMembers
+	Rewrites  rewrite.Submitter
 	Restarts  *RestartSchedule
 	// Nodes is set by SetupWithManager.
 	Nodes  NodeWatcher

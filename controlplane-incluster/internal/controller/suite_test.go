@@ -42,6 +42,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
+	"github.com/k0smotron/k0smotron/shared/testenv/secretstore"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
@@ -119,6 +120,7 @@ func newReconciler(
 	clusters controller.WorkloadClusters,
 ) *controller.Reconciler {
 	return &controller.Reconciler{
+		Rewrites:  &secretstore.Recorder{},
 		Client:    c,
 		Live:      c,
 		Applier:   apply.New(c, fieldOwner),
@@ -182,6 +184,10 @@ func (f *fakeWorkload) ConfigStatus(context.Context, prober.Target) (clusterconf
 	return f.configStatus, nil
 }
 
+func (*fakeWorkload) Connect(prober.Target) (client.Client, func(), error) {
+	return nil, nil, http.ErrNotSupported
+}
+
 func (*fakeWorkload) ProbeNow(client.ObjectKey) {}
 
 func (f *fakeWorkload) Forget(controlPlane client.ObjectKey) {
@@ -227,6 +233,9 @@ func (f *fakeMembers) Change(
 	f.publish()
 	return nil
 }
+
+// Purge implements EtcdMembers.
+func (*fakeMembers) Purge(context.Context, etcdclient.Access) error { return nil }
 
 // Record implements EtcdMembers.
 func (f *fakeMembers) Record(context.Context, etcdclient.Access) (*snapshots.Record, error) {

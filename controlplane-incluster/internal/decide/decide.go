@@ -53,6 +53,7 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 func planChildren(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	store := datastore.For(s)
 	remotehost.PlanCopies(s, p)
+	planEncryption(s, p, issuer)
 	planCertificates(s, p, issuer)
 	planService(s, p)
 	gateway.Plan(s, p)

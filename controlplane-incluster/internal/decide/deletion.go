@@ -59,6 +59,9 @@ func planDeletion(s *state.State, p *plan.Plan) {
 	if s.IdentitySecret != nil {
 		p.DeleteProtected(plan.Required, s.IdentitySecret, cause)
 	}
+	if secret := s.EncryptionSecret; secret != nil && secret.Labels[contract.RoleLabel] != "" {
+		p.DeleteProtected(plan.Required, secret, cause)
+	}
 	for _, purpose := range pki.Purposes() {
 		if secret := s.PairSecrets[purpose]; secret != nil && managesPair(secret) {
 			p.DeleteProtected(plan.Required, secret, cause)

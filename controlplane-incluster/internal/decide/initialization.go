@@ -15,9 +15,14 @@ import (
 func planInitialization(s *state.State, p *plan.Plan, store datastore.Datastore) {
 	const condition = controlplanev1.InitializedCondition
 	if s.Initialized() {
-		// Replacing the control plane with its original manifest removes both values.
-		if s.Annotation(identity.Annotation) == "" || !s.ControlPlane.Spec.ControlPlaneEndpoint.IsValid() {
-			p.Add(condition, plan.Initialize{Identity: s.Identity})
+		recorded := s.Identity
+		if p.Encryption.Ready() {
+			recorded.EncryptionKeys = p.Encryption.Keys.Names()
+		}
+		// Replacing the control plane with its original manifest removes the annotation and the endpoint.
+		if s.Annotation(identity.Annotation) == "" || !s.ControlPlane.Spec.ControlPlaneEndpoint.IsValid() ||
+			len(recorded.EncryptionKeys) != len(s.Identity.EncryptionKeys) {
+			p.Add(condition, plan.Initialize{Identity: recorded})
 		}
 		return
 	}

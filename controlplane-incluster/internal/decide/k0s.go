@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
@@ -109,7 +108,8 @@ func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (
 	spec := s.ControlPlane.Spec
 	release, err := desired.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
 	err = cmp.Or(err, desired.CheckIngressChange(spec.Ingress, s.Identity.Endpoint), s.Settings.Err, s.Settings.ClaimsErr)
-	if err != nil || !store.Usable || p.Endpoint.Endpoint.Host == "" || len(p.Pairs) < len(s.PairSecrets) {
+	if err != nil || !store.Usable || p.Endpoint.Endpoint.Host == "" || len(p.Pairs) < len(s.PairSecrets) ||
+		!p.Encryption.Ready() {
 		return rendering{}, err
 	}
 	// Without a running revision, the control plane could neither start nor be backed up.
@@ -119,7 +119,7 @@ func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (
 	}
 	k0s := desired.K0s{
 		Names: s.Names(), Settings: spec.ControlPlaneSettings, Release: release, Endpoint: p.Endpoint.Endpoint,
-		Network: s.Cluster.Network, Pairs: p.Pairs, WasStatic: s.K0s.Revision.IsStatic(),
+		Network: s.Cluster.Network, Pairs: p.Pairs, Encryption: p.Encryption.Keyring, WasStatic: s.K0s.Revision.IsStatic(),
 		Prefix: store.Prefix, Relayed: store.Relayed, DataSource: store.DataSource, External: store.External,
 	}
 	k0s.Replicated = s.SpecReplicas() > 1 || s.K0s.Revision.Replicated()
@@ -219,7 +219,7 @@ func planDeployment(s *state.State, p *plan.Plan, next rendering, credentials de
 	}
 	p.AddWithEvent(componentsHealthy, plan.Because("it contains the desired k0s revision"), plan.Apply{Object: secret})
 	p.Apply(componentsHealthy, desired.PeerService(s.Names()))
-	p.AddWithEvent(componentsHealthy, deploymentEvent(s, p.Deployment, next.inputs), plan.Apply{Object: p.Deployment})
+	p.AddWithEvent(componentsHealthy, deploymentEvent(s, p, next.inputs), plan.Apply{Object: p.Deployment})
 	if s.K0sReplicas() > 1 {
 		p.Apply(componentsHealthy, desired.K0sDisruptionBudget(s.Names()))
 	}
@@ -245,13 +245,16 @@ func hasUnusedRevision(s *state.State, next string) bool {
 	})
 }
 
-func deploymentEvent(s *state.State, next *appsv1.Deployment, inputs string) plan.Event {
+func deploymentEvent(s *state.State, p *plan.Plan, inputs string) plan.Event {
+	next := p.Deployment
 	live, revision := s.K0s.Deployment, desired.RevisionName(next.Spec.Template.Spec)
 	switch {
 	case live == nil:
 	case desired.RevisionName(live.Spec.Template.Spec) != revision:
 		cause := "certificates or credentials are being renewed"
-		if inputs != runningInputs(s) {
+		if keysChanged(s, p) {
+			cause = "the encryption keys changed"
+		} else if inputs != runningInputs(s) {
 			cause = "the spec or a referenced Secret or ConfigMap changed"
 		} else if s.RolloutDue() {
 			cause = "spec.rollout.after has passed"

@@ -20,6 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/preview"
 )
@@ -31,6 +32,10 @@ const briefOutage = "; the API will be unavailable briefly"
 func Preview(s *state.State, issuer pki.Issuer) (preview.Summary, error) {
 	s, waits := afterBackup(s)
 	p := Decide(s, issuer)
+	if p.Encryption.Write != encryption.Keep {
+		s = afterKeyUpdate(s, p)
+		p = Decide(s, issuer)
+	}
 	if expanded := afterExpansion(s, p); expanded != nil {
 		p = Decide(expanded, issuer)
 	}
@@ -38,7 +43,8 @@ func Preview(s *state.State, issuer pki.Issuer) (preview.Summary, error) {
 	if p.Deployment != nil {
 		summary.Actions = slices.Concat(waits, describeScaling(s))
 		if !s.ScaledToZero() {
-			summary.Actions = slices.Concat(summary.Actions, describeK0sRollout(s, p.Deployment), describeEtcd(s, p))
+			summary.Actions = slices.Concat(summary.Actions, describeK0sRollout(s, p.Deployment),
+				p.Encryption.Preview("restarts the API server again"), describeEtcd(s, p))
 		}
 	}
 	return summary, errors.Join(slices.Collect(maps.Values(p.Failed))...)
@@ -88,7 +94,8 @@ func specBlockers(s *state.State, p *plan.Plan) []string {
 		blocker := p.Blocked[condition]
 		unusable := condition == controlplanev1.EtcdClusterHealthyCondition && !datastore.For(s).Connection().Usable
 		if unusable || p.Deployment == nil || blocker.Reason == controlplanev1.InvalidConfigurationReason ||
-			blocker.Reason == controlplanev1.HostNameConflictReason || blocker.Reason == controlplanev1.RestoringReason {
+			blocker.Reason == controlplanev1.HostNameConflictReason || blocker.Reason == controlplanev1.RestoringReason ||
+			blocker.Reason == encryption.KeysMissingReason {
 			messages = append(messages, blocker.Message)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -91,6 +92,9 @@ func (k K0s) apiServerFlags(user map[string]any) map[string]string {
 	}
 	if k.KubeconfigGeneration != "" {
 		flags[flagClientCA] = pkiDir + "/" + fileClientCA
+	}
+	if k.usesGeneratedKeys() {
+		flags[encryption.Flag] = pkiDir + "/" + fileEncryption
 	}
 	api, _, _ := unstructured.NestedFieldNoCopy(user, "spec", "api")
 	if k.externalDatastore() == "" && !strings.Contains(fmt.Sprint(api), caches) { // In extraArgs or in rawArgs.

@@ -18,6 +18,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -74,6 +75,8 @@ type K0s struct {
 	Network Network
 	// Pairs are the CAs and the ServiceAccount signing key.
 	Pairs map[pki.Purpose]pki.Pair
+	// Encryption contains the keys for Secrets.
+	Encryption encryption.Keyring
 	// AdminCA is the certificate of the [AdminCA] for KubeconfigGeneration.
 	AdminCA              []byte
 	KubeconfigGeneration string
@@ -124,6 +127,7 @@ func (k K0s) InputsHash() (string, error) {
 	settings.KubeconfigSecretMetadata, settings.Backup = clusterv1.ObjectMeta{}, controlplanev1.BackupSpec{}
 	settings.Persistence, settings.Manifests, settings.RemoteHostCluster = nil, nil, controlplanev1.RemoteHostClusterSpec{}
 	settings.Jobs, settings.Certificates = controlplanev1.JobsSpec{}, nil
+	settings.SecretsEncryption = controlplanev1.SecretsEncryptionSpec{}
 	settings.Ingress = controlplanev1.IngressSpec{NodeProxy: settings.Ingress.NodeProxy}
 	if !IsStrict(settings) {
 		settings.Isolation = controlplanev1.IsolationSpec{}
@@ -135,6 +139,9 @@ func (k K0s) InputsHash() (string, error) {
 	volumes := k.manifestClaims()
 	for _, path := range slices.Sorted(maps.Keys(k.Mounts)) {
 		volumes = append(volumes, k.Mounts[path].Name)
+	}
+	if setup := k.Encryption.Setup(); len(setup.Keys) > 0 {
+		volumes = slices.Concat(volumes, setup.Keys, []string{setup.WriteKey})
 	}
 	hash, err := k0sconfig.Hash(
 		"1",
@@ -182,6 +189,7 @@ func (k K0s) Revision(provider Provider, config k0sconfig.Config) (*Revision, er
 	if len(k.External.CA) > 0 {
 		files[fileEtcdCA] = k.External.CA
 	}
+	k.addEncryptionFiles(files)
 	return k.withNodeSettings(k.trustAdminCA(&Revision{Files: files, Template: k.template(provider, config)})), nil
 }
 

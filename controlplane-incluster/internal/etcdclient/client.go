@@ -23,6 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/encryption/rewrite"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -128,6 +129,7 @@ func (c Client) Record(ctx context.Context, access Access) (*snapshots.Record, e
 			return nil, fmt.Errorf("reading the cluster record from etcd: %w", err)
 		}
 	}
+	record.Keys = nil // Only sealed keys are known to come from a backup.
 	if record.Prefix != "" {
 		return record, nil
 	}
@@ -141,6 +143,24 @@ func (c Client) Record(ctx context.Context, access Access) (*snapshots.Record, e
 		record.Prefix = "/" + prefix
 	}
 	return record, nil
+}
+
+// Purge runs [rewrite.Purge] with a connection to each member.
+func (c Client) Purge(ctx context.Context, access Access) error {
+	var members []*clientv3.Client
+	defer func() {
+		for _, member := range members {
+			_ = member.Close()
+		}
+	}()
+	for host, address := range access.Addresses {
+		member, err := c.connect(Access{Addresses: map[string]string{host: address}, CA: access.CA, Dial: access.Dial})
+		if err != nil {
+			return err
+		}
+		members = append(members, member)
+	}
+	return rewrite.Purge(ctx, members)
 }
 
 func (c Client) connect(access Access) (*clientv3.Client, error) {

@@ -49,6 +49,12 @@ type PatchMetadata struct {
 	AddFinalizer, RemoveFinalizer string
 }
 
+// PatchData changes the data of Secret to that of Updated. It fails if the Secret changed after it was observed.
+type PatchData struct{ Secret, Updated *corev1.Secret }
+
+// RewriteSecrets continues to rewrite the Secrets of the workload cluster in the background.
+type RewriteSecrets struct{}
+
 // ExpandVolume changes the spec of Claim to that of Expanded.
 type ExpandVolume struct{ Claim, Expanded *corev1.PersistentVolumeClaim }
 
@@ -109,6 +115,8 @@ func (DryRun) isAction()                  {}
 func (Delete) isAction()                  {}
 func (Adopt) isAction()                   {}
 func (PatchMetadata) isAction()           {}
+func (PatchData) isAction()               {}
+func (RewriteSecrets) isAction()          {}
 func (ExpandVolume) isAction()            {}
 func (MemberChange) isAction()            {}
 func (Initialize) isAction()              {}

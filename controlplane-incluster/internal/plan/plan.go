@@ -18,6 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -38,6 +39,9 @@ type Plan struct {
 
 	// Pairs are the CAs and keys that the cluster uses. Unavailable pairs have no entry.
 	Pairs map[pki.Purpose]pki.Pair
+	// Encryption selects the keys for Secrets. RewriteFailure is the result of executing [RewriteSecrets].
+	Encryption     encryption.Decision
+	RewriteFailure string
 	// CertificatesExpiry is the earliest expiry of all certificates in use.
 	CertificatesExpiry time.Time
 	Endpoint           endpoint.Decision

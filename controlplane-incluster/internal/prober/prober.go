@@ -32,6 +32,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/backup/rollback"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
+	"github.com/k0smotron/k0smotron/shared/encryption"
+	"github.com/k0smotron/k0smotron/shared/encryption/rewrite"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/nodepolicy"
@@ -92,6 +94,7 @@ func New(options workload.DirectOptions, fieldOwner string) *Prober {
 	kinds.Add(configVersion().WithKind("ClusterConfig"), meta.RESTScopeNamespace)
 	kinds.Add(corev1.SchemeGroupVersion.WithKind("Event"), meta.RESTScopeNamespace)
 	kinds.Add(corev1.SchemeGroupVersion.WithKind("Node"), meta.RESTScopeRoot)
+	rewrite.AddKinds(kinds)
 	health.AddKinds(kinds)
 	nodepolicy.AddKinds(kinds)
 	options.Mapper = kinds
@@ -238,7 +241,9 @@ func (p *Prober) probeAPIServer(
 	defer cancel()
 	result := state.Probe{ProbeResult: direct.Probe(probeCtx, "/readyz")}
 	if result.OK() {
-		result.Storage, result.ProbeResult = direct.StorageID(probeCtx)
+		system, response := direct.SystemNamespace(probeCtx)
+		result.ProbeResult, result.Storage = response, string(system.UID)
+		result.Encryption = system.Annotations[encryption.ProgressAnnotation]
 	}
 	if !result.OK() {
 		return result
@@ -329,6 +334,15 @@ func (p *Prober) Nodes(ctx context.Context, target Target) ([]rollback.Node, err
 	}
 	defer direct.Close()
 	return rollback.ListNodes(ctx, cluster.Client)
+}
+
+// Connect returns a client, and a function that closes it and schedules a probe.
+func (p *Prober) Connect(target Target) (client.Client, func(), error) {
+	direct, cluster, err := p.connect(target)
+	return cluster.Client, func() {
+		direct.Close()
+		p.ProbeNow(target.ControlPlane)
+	}, err
 }
 
 // connect returns a connection that only reaches the pods of the target. The caller must close it.

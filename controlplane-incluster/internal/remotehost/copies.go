@@ -101,7 +101,7 @@ func MountedRoles() []desired.Role {
 // SpecReferences returns the user's Secrets that typed fields pass to pods by name.
 func SpecReferences(spec controlplanev1.K0smotronControlPlaneSpec) []desired.Reference {
 	return slices.Concat(PodReferences(corev1.PodSpec{ImagePullSecrets: spec.ImagePullSecrets}),
-		referencesTo(desired.KindSecret, spec.Backup.Bucket.SecretName, spec.RestoreFrom.Bucket.SecretName))
+		referencesTo(desired.KindSecret, spec.Backup.AgeSecretName(), spec.RestoreFrom.Bucket.SecretName))
 }
 
 // PodReferences returns the Secrets and ConfigMaps that a pod needs. It may contain duplicates.

@@ -22,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
@@ -77,6 +78,7 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 			controlplanev1.BackedUpCondition,
 			func(in input) conditions.Result { return backup.BackedUp(in.State) },
 		),
+		rule(encryption.SecretsEncryptedCondition, secretsEncrypted),
 		rule(controlplanev1.RollingOutCondition, rollingOut),
 		rule(controlplanev1.ScalingUpCondition, scalingUp),
 		rule(controlplanev1.ScalingDownCondition, scalingDown),
@@ -123,6 +125,12 @@ func rule(conditionType string, evaluate func(input) conditions.Result) conditio
 		}
 		return evaluate(in)
 	}}
+}
+
+func secretsEncrypted(in input) conditions.Result {
+	workload := in.EncryptionProgress()
+	workload.Failure = in.plan.RewriteFailure
+	return in.plan.Encryption.Condition(workload)
 }
 
 func (in input) upToDatePods() int {

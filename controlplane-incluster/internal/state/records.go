@@ -15,6 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -23,6 +24,7 @@ import (
 func (s *State) CheckRecords() error {
 	errs := []error{
 		record.IgnoreMalformed(clusterconfig.Record.Check(s.ControlPlane)),
+		encryption.Check(s.EncryptionSecret),
 		stored.MovedData.Check(s.ControlPlane),
 		checkSecretRecord(desired.ConstraintsRecord, s.IdentitySecret),
 		checkSecretRecord(stored.EtcdSize, s.IdentitySecret),
@@ -48,7 +50,7 @@ func (s *State) checkRevisionRecords() error {
 	var errs []error
 	for i := range s.K0s.RevisionSecrets {
 		secret := &s.K0s.RevisionSecrets[i]
-		errs = append(errs, stored.Inputs.Check(secret), checkSecretRecord(stored.Revision, secret))
+		errs = append(errs, stored.Inputs.Check(secret), checkSecretRecord(stored.Revision, secret), encryption.Check(secret))
 	}
 	for i := range s.Settings.MountCopies {
 		errs = append(errs, stored.Inputs.Check(&s.Settings.MountCopies[i]))

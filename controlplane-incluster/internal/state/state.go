@@ -60,6 +60,8 @@ type State struct {
 	// PairSecrets has an entry for every CA and key pair that the control plane requires.
 	PairSecrets map[pki.Purpose]*corev1.Secret
 	Kubeconfig  []byte
+	// EncryptionSecret contains the keys that encrypt Secrets.
+	EncryptionSecret *corev1.Secret
 
 	Service *corev1.Service
 	Ingress Ingress
@@ -154,6 +156,10 @@ type Backup struct {
 	// Record is read from etcd if a new control plane starts with existing data. RecordErr is set if that failed.
 	Record    *snapshots.Record
 	RecordErr error
+	// KeyRecord is Record, or the record of a snapshot that was restored in place and is not served yet. SealErr explains
+	// why it is still sealed.
+	KeyRecord *snapshots.Record
+	SealErr   error
 }
 
 // Probe is the latest result of probing the API server, through the control plane endpoint, and the etcd pods.
@@ -168,6 +174,8 @@ type Probe struct {
 	// Storage is the UID of the kube-system namespace.
 	Storage string
 	Etcd    etcd.Report
+	// Encryption is the annotation of kube-system with the progress of a key rotation.
+	Encryption string
 	// Health is the state of the scheduler, the controller manager and the konnectivity agents.
 	Health health.Status
 	// Restarting is true after all pods of an initialized cluster were down, until the components renew their leases.

@@ -54,6 +54,9 @@ var fieldCases = map[string]fieldCase{
 		invalid: "1Mi", first: "41Gi", second: "42Gi", objects: k0sPods,
 	},
 	"controlPlaneFlags": {spec: `controlPlaneFlags: ["--logging=etcd=@"]`, invalid: "1,typo=1", objects: k0sPods},
+	"secretsEncryption.keyGeneration": {
+		spec: "secretsEncryption: {keyGeneration: @}", invalid: "-1", test: "TestEncryption_KeysSurviveTheDeletionOfAllSecrets",
+	},
 	"kubeconfigGeneration": {
 		spec: "kubeconfigGeneration: @", invalid: "-1", test: "TestKubeconfig_NewGenerationRevokesAfterRollout",
 	},
@@ -196,6 +199,7 @@ var fieldCases = map[string]fieldCase{
 	},
 
 	"backup.claimName":         {spec: "backup: {claimName: @}", invalid: "A", objects: "backup check"},
+	"backup.keySecretName":     {spec: "backup: {claimName: a, keySecretName: @}", invalid: "A", objects: "backup"},
 	"backup.bucket.url":        {spec: "backup: " + urlIn, invalid: "a/b", objects: "backup check"},
 	"backup.bucket.secretName": {spec: "backup: " + bucketIn, invalid: "A", objects: "backup check"},
 	"backup.serviceAccount":    {spec: "backup: {serviceAccount: @}", invalid: "A", objects: "backup check"},
@@ -221,7 +225,10 @@ var fieldCases = map[string]fieldCase{
 	"backup.checkIntervalSeconds": {
 		spec: "backup: {checkIntervalSeconds: @}", invalid: "1", test: "TestBackedUp_FollowsLocation",
 	},
-	"restoreFrom.claimName":         {spec: "restoreFrom: {claimName: @}", invalid: "A", objects: "restore"},
+	"restoreFrom.claimName": {spec: "restoreFrom: {claimName: @}", invalid: "A", objects: "restore"},
+	"restoreFrom.keySecretName": {
+		spec: "restoreFrom: {claimName: a, keySecretName: @}", invalid: "A", test: "TestEncryption_RestoreNeedsOnlyTheAgeKey",
+	},
 	"restoreFrom.bucket.url":        {spec: "restoreFrom: " + urlIn, invalid: "a/b", objects: "restore"},
 	"restoreFrom.bucket.secretName": {spec: "restoreFrom: " + bucketIn, invalid: "A", objects: "restore"},
 	"restoreFrom.serviceAccount":    {spec: "restoreFrom: {serviceAccount: @}", invalid: "A", objects: "restore"},

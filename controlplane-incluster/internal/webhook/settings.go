@@ -106,8 +106,10 @@ func validateNames(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorLis
 		{"remoteHostCluster.kubeconfigRef.name", spec.RemoteHostCluster.KubeconfigRef.Name},
 		{"ingress.className", spec.Ingress.ClassName},
 		{"backup.claimName", spec.Backup.ClaimName},
+		{"backup.keySecretName", spec.Backup.KeySecretName},
 		{"backup.bucket.secretName", spec.Backup.Bucket.SecretName},
 		{"restoreFrom.claimName", spec.RestoreFrom.ClaimName},
+		{"restoreFrom.keySecretName", spec.RestoreFrom.KeySecretName},
 		{"restoreFrom.bucket.secretName", spec.RestoreFrom.Bucket.SecretName},
 	} {
 		if optional.name != "" {

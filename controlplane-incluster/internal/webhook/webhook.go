@@ -24,6 +24,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/manager"
@@ -105,6 +106,7 @@ func (c ControlPlane) ValidateCreate(
 	warnings = append(warnings, persistenceWarning(controlPlane.Spec.ControlPlaneSettings)...)
 	errs = slices.Concat(errs, validateVersion(none, controlPlane.Spec.Version), validateMovable(none, controlPlane),
 		validateBackup(none, controlPlane), validateEtcdImage(controlPlane), settingsErrs,
+		encryption.Validate(encryption.Spec{}, encryptionOf(controlPlane), none),
 		validateKubeconfigGeneration(controlPlane), c.validateRecreation(ctx, controlPlane))
 	return warnings, invalid(controlPlane, errs)
 }
@@ -161,6 +163,8 @@ func (c ControlPlane) ValidateUpdate(
 	warnings, errs = append(warnings, settingsWarnings...), append(errs, settingsErrs...)
 	errs = slices.Concat(errs, validateBackup(before, after), validateMovable(before, after),
 		validateMoveUpdate(before, after), validateKubeconfigGeneration(after))
+	errs = append(errs, encryption.Validate(encryptionOf(before), encryptionOf(after), before)...)
+	warnings = append(warnings, encryption.Warnings(encryptionOf(before), encryptionOf(after))...)
 	return warnings, invalid(after, errs)
 }
 

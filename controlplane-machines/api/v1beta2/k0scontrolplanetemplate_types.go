@@ -87,6 +87,11 @@ type K0sControlPlaneTemplateResourceSpec struct {
 	// +optional
 	K0sConfigSpec bootstrapv1.K0sConfigSpec `json:"k0sConfigSpec,omitempty,omitzero"`
 
+	// secretsEncryption encrypts Secrets at rest. Adding it or rotating the key replaces every Machine twice. Removing it
+	// decrypts the Secrets. It cannot be combined with the API server flag encryption-provider-config.
+	// +optional
+	SecretsEncryption SecretsEncryptionSpec `json:"secretsEncryption,omitempty,omitzero"`
+
 	// konnectivity selects how API servers reach kubelets, pods and webhooks: through konnectivity (Enabled), which requires
 	// port 8132 on the load balancer, or directly (Disabled). Defaults to Disabled if the controllers are Nodes when the
 	// control plane is created, and to Enabled otherwise. Changing it replaces the Machines.

@@ -28,6 +28,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/backup/queue"
 	"github.com/k0smotron/k0smotron/shared/backup/runner"
+	"github.com/k0smotron/k0smotron/shared/encryption/rewrite"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/manager"
@@ -119,6 +120,9 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		return err
 	}
 	if reconciler.Logs, err = logReader(mgr); err != nil {
+		return err
+	}
+	if reconciler.Rewrites, err = rewrite.AddQueue(mgr, reconciler.Events); err != nil {
 		return err
 	}
 	backups := reconciler.Backups(queue.New(o.Jobs.MaxBackups))

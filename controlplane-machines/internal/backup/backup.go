@@ -129,3 +129,11 @@ func (s *Source) stable() bool {
 			return !m.DeletionTimestamp.IsZero() || m.Status.NodeRef.Name == "" || m.Annotations[records.InPlace.Key] != ""
 		})
 }
+
+// StableNodes returns the Nodes of all controllers if their members may be defragmented, and otherwise nil.
+func (s *Source) StableNodes() []string {
+	if !s.stable() {
+		return nil
+	}
+	return s.nodes()
+}

@@ -23,6 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/etcddb"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -107,11 +108,18 @@ func (s *Source) backupJob(run catalog.Run) *batchv1.Job {
 	settings := s.ControlPlane.Spec.Backup
 	snapshot := s.etcdStep(steps.ContainerSnapshot, steps.WorkMounts(),
 		"--prefix="+s.Prefix(), "--dir="+s.Dir(), "--volume="+steps.SnapshotsPath, "--work="+steps.WorkPath)
+	access := s.accessVolume(pki.Purposes()...)
+	if len(s.identity().EncryptionKeys) > 0 { // The keys are required, or the CAs would be stored in plain text.
+		keys := &corev1.SecretProjection{}
+		keys.Name = encryption.SecretName(s.Cluster.Name)
+		access.Projected.Sources = append(access.Projected.Sources, corev1.VolumeProjection{Secret: keys})
+		snapshot = steps.WithAgeKeys(snapshot, settings.AgeSecretName())
+	}
 	all := append([]corev1.Container{s.etcdStep(steps.ContainerMaintain, nil, "--defragment=false")},
 		s.Steps().Transfer(settings.Bucket, steps.Retention(settings), snapshot, s.verification())...)
 	return s.Job(runs.Role, run.ID, steps.BackupTimeout, &corev1.PodSpec{
 		ServiceAccountName: settings.ServiceAccount, InitContainers: slices.Clip(all[:len(all)-1]), Containers: all[len(all)-1:],
-		Volumes: append(steps.Volumes(settings.SnapshotLocation), steps.EmptyDir(steps.VolumeWork), s.accessVolume(pki.Purposes()...)),
+		Volumes: append(steps.Volumes(settings.SnapshotLocation), steps.EmptyDir(steps.VolumeWork), access),
 	})
 }
 

@@ -32,6 +32,9 @@ func (r *Reconciler) checkMaintenance(ctx context.Context, o *observation) error
 		return nil
 	}
 	versions := []string{o.ControlPlane.ResourceVersion, o.Cluster.ResourceVersion, o.template.GetResourceVersion()}
+	if o.encryptionSecret != nil {
+		versions = append(versions, o.encryptionSecret.ResourceVersion)
+	}
 	names := []string{contract.KubeconfigName(o.Cluster.Name), contract.JoinInfoName(o.Cluster.Name)}
 	if o.State.HasClusterUID {
 		names = append(names, contract.RecoverySecretName(o.Cluster.Name))

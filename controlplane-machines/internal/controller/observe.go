@@ -72,6 +72,8 @@ type observation struct {
 	database string
 	// pairSecrets are the Secrets of the key pairs. They are only read during maintenance.
 	pairSecrets map[pki.Purpose]*corev1.Secret
+	// encryptionSecret contains the keys that encrypt Secrets.
+	encryptionSecret *corev1.Secret
 	// missingContent describes the referenced Secrets and ConfigMaps that cannot be read.
 	missingContent []string
 	// rejections are the API server's errors for in-place updates of Machines.
@@ -166,7 +168,7 @@ func (r *Reconciler) observe(ctx context.Context, o *observation) error {
 func (r *Reconciler) readInputs(ctx context.Context, o *observation) error {
 	for _, read := range []func(context.Context, *observation) error{
 		r.readInfrastructure, r.readBootstrap, r.readWorkers, r.readTemplate, r.readKubeconfig,
-		r.readContent,
+		r.readContent, r.readEncryption,
 	} {
 		if err := read(ctx, o); err != nil {
 			return err

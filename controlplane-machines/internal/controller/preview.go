@@ -16,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 )
 
 // Preview describes what the controller would do after an update. It writes nothing, does not contact the workload
@@ -35,10 +36,13 @@ func (r *Reconciler) Preview(ctx context.Context, before, after *controlplanev1.
 	if err := cmp.Or(reader.readBackups(ctx, o), reader.readInputs(ctx, o)); err != nil {
 		return nil, err
 	}
+	r.decideEncryption(o)
+	o.Encryption.Write = encryption.Keep // The keys are stored before any Machine is replaced.
 	o.assumeReleases = true
 	o.buildState(r.JoinTimeout)
 	o.findMissingChecksums()
 	summary := decide.Preview(o.State, func(m *state.Machine) []string { return o.outdatedFields(before, m) })
+	summary.Actions = append(summary.Actions, o.Encryption.Preview("replaces every Machine again")...)
 	summary.PauseCauses, summary.RolloutAfter = o.Paused, after.Spec.Rollout.After.Time
 	return summary.Warnings(o.now), nil
 }
@@ -55,6 +59,10 @@ func (o *observation) outdatedFields(before *controlplanev1.K0sControlPlane, m *
 			difference.Field = "konnectivity"
 		}
 		fields = append(fields, difference.Field)
+	}
+	config := byName(o.configs, m.Name)
+	if config != nil && o.Encryption.Outdated(encryption.Setup(config.Spec.SecretsEncryption)) != "" {
+		fields = append(fields, "secretsEncryption")
 	}
 	switch {
 	case len(fields) > 0:

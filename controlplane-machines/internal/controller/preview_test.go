@@ -16,6 +16,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
@@ -27,6 +28,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/previews"
+	"github.com/k0smotron/k0smotron/shared/testenv/secretstore"
 )
 
 func TestPreview_MatchesControllerForEveryField(t *testing.T) {
@@ -79,10 +81,15 @@ var blockedRollout = regexp.MustCompile(`Cannot (create or replace Machines|upda
 // observeEffects completes a rollout, and compares the controllers with those that ran before.
 func (f *fixture) observeEffects() (effects []string, messages string) {
 	f.t.Helper()
-	before := f.runningReleases()
+	before, seen, rewrites := f.runningReleases(), sets.New(f.names()...), &secretstore.Recorder{}
+	f.reconciler.Rewrites = rewrites
 	f.step()
 	f.until("the rollout ends or is blocked", func() bool {
 		messages += f.conditions()
+		seen.Insert(f.names()...)
+		if strings.Contains(f.conditions(), "Rolling out API servers") {
+			return false
+		}
 		status, want := f.controlPlane.Status, f.controlPlane.DesiredReplicas()
 		return *status.Replicas == want && *status.AvailableReplicas == want &&
 			(*status.UpToDateReplicas == want || blockedRollout.MatchString(f.conditions()))
@@ -105,6 +112,12 @@ func (f *fixture) observeEffects() (effects []string, messages string) {
 	add("adds %d Machines", len(after)-len(before))
 	add("replaces %d Machines", min(len(before), len(after))-kept)
 	add("updates %d Machines in place", updated)
+	if len(seen) > len(before)+len(after) {
+		effects = append(effects, "replaces every Machine again to activate the encryption key")
+	}
+	if rewrites.Last.ID != "" {
+		effects = append(effects, "then rewrites all Secrets "+rewrites.Last.Description())
+	}
 	if updated > 0 && len(after) == 1 {
 		effects = append(effects, "restarts the only controller; the API will be unavailable briefly")
 	}

@@ -34,6 +34,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/encryption/rewrite"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -76,6 +77,8 @@ type Reconciler struct {
 	Tokens jointoken.Store
 	// Workloads provides access to workload clusters.
 	Workloads Workloads
+	// Rewrites rewrites Secrets after a key rotation.
+	Rewrites rewrite.Submitter
 	// Checksums looks up the checksums of official k0s releases.
 	Checksums *autopilot.Checksums
 	// Logs reads the result of a restore Job.
@@ -88,7 +91,7 @@ type Reconciler struct {
 	Issuer pki.Issuer
 	// Clock provides the current time.
 	Clock clock.PassiveClock
-	// Random is the source of the random suffix in Machine names.
+	// Random is the source of the random suffix in Machine names, and of encryption keys.
 	Random io.Reader
 	// JoinTimeout is how long a Machine may take to become a member.
 	JoinTimeout time.Duration
@@ -163,7 +166,7 @@ func (r *Reconciler) maintainAndAct(ctx context.Context, o *observation) error {
 		return err
 	}
 	for _, record := range []func(context.Context, *observation) (bool, error){
-		r.reconcileSecrets, r.recordIdentity, r.syncMachines, r.clearReservedName,
+		r.reconcileEncryption, r.reconcileSecrets, r.recordIdentity, r.syncMachines, r.clearReservedName,
 	} {
 		if changed, err := record(ctx, o); changed || err != nil {
 			o.triggeredReconcile = err == nil

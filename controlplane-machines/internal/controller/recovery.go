@@ -72,6 +72,9 @@ func (r *Reconciler) releaseRecoverySecret(ctx context.Context, o *observation) 
 	if len(recovery.Finalizers) > 1 {
 		return fmt.Errorf("waiting for the other finalizers of the deleted Secret %s", recovery.Name)
 	}
+	if !o.Encryption.Ready() {
+		return fmt.Errorf("waiting to restore the encryption keys from the deleted Secret %s", recovery.Name)
+	}
 	for _, purpose := range o.purposes() {
 		key, secret := o.objectKey(purpose.SecretName(o.Cluster.Name)), &corev1.Secret{}
 		exists, err := lookup(ctx, r.Live, key, secret)
@@ -129,7 +132,8 @@ func (r *Reconciler) Finalizer() finalizer.Reconciler {
 			}
 			stored, err := identity.ReadStored(secret)
 			// A foreground deletion of the Cluster waits for the Secret.
-			return !cluster.DeletionTimestamp.IsZero() || err == nil && !stored.Describes(cluster)
+			return !cluster.DeletionTimestamp.IsZero() ||
+				secret.Type == contract.RecoverySecretType && err == nil && !stored.Describes(cluster)
 		},
 	}
 }
@@ -139,6 +143,7 @@ func (r *Reconciler) setupRecoveryFinalizer(mgr ctrl.Manager, options controller
 		WithOptions(controller.Options{SkipNameValidation: options.SkipNameValidation})
 	return r.Finalizer().Register(mgr.GetCache(), b, func(name string, labels map[string]string) bool {
 		cluster := labels[clusterv1.ClusterNameLabel]
-		return name == contract.RecoverySecretName(cluster) || name == staged.SecretName(cluster)
+		return name == contract.RecoverySecretName(cluster) || name == staged.SecretName(cluster) ||
+			labels[contract.RoleLabel] == roleEncryption
 	})
 }

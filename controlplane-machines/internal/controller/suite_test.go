@@ -38,6 +38,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
+	"github.com/k0smotron/k0smotron/shared/testenv/secretstore"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
@@ -141,6 +142,7 @@ func newReconciler(
 ) *controller.Reconciler {
 	applier := apply.New(c, fieldOwner)
 	return &controller.Reconciler{
+		Rewrites: &secretstore.Recorder{},
 		Client:   c,
 		Live:     live,
 		Applier:  applier,

@@ -35,6 +35,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/runs"
 	"github.com/k0smotron/k0smotron/shared/backup/staged"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
@@ -130,7 +131,7 @@ func (r *Reconciler) forSecret(ctx context.Context, object manager.Header) []rec
 	cluster, name := object.GetLabels()[clusterv1.ClusterNameLabel], object.GetName()
 	if !isCertificate(cluster, name) && name != contract.KubeconfigName(cluster) && name != runs.CatalogName(cluster) &&
 		name != contract.JoinInfoName(cluster) && name != contract.RecoverySecretName(cluster) &&
-		name != staged.SecretName(cluster) {
+		name != staged.SecretName(cluster) && name != encryption.SecretName(cluster) {
 		return nil
 	}
 	return r.forClusterName(ctx, object.GetNamespace(), cluster)

@@ -38,6 +38,7 @@ func (r *Reconciler) observeWorkload(ctx context.Context, o *observation) {
 		o.k0s, o.usedKubeconfig = objects, o.access.Kubeconfig
 		memory.conflictAt = o.checkEndpointConflict(err, memory.conflictAt)
 	}
+	r.decideEncryption(o)
 	memory.components.observe(ctx, o)
 	memory.history = o.buildState(r.JoinTimeout)
 	if o.k0s != nil && (o.State.Strategy == state.InPlace || o.State.HasUpdates()) {
@@ -69,6 +70,7 @@ func (o *observation) buildState(joinTimeout time.Duration) state.History {
 		Configs:         o.configs,
 		Infrastructure:  o.infrastructure,
 		HasCertificates: o.Pairs != nil,
+		Encryption:      o.Encryption,
 		Blockers:        o.blockers(),
 		Backups:         o.Backups.Catalog,
 		Workers:         o.workers,
@@ -109,7 +111,7 @@ func (o *observation) blockers() []string {
 			blockers = append(blockers, problem.Message)
 		}
 	}
-	return slices.Concat(blockers, o.missingContent, o.rejections)
+	return slices.Concat(blockers, o.missingContent, o.rejections, o.encryptionBlockers())
 }
 
 // managesEtcd reports whether k0s runs etcd on the controllers. The recorded keys take precedence, because the spec of
@@ -195,6 +197,9 @@ func (o *observation) setClusterMismatch(uid types.UID) {
 func (r *Reconciler) recordIdentity(ctx context.Context, o *observation) (bool, error) {
 	next := o.identity()
 	next.Database = cmp.Or(o.database, next.Database)
+	if o.Encryption.Ready() && len(o.Encryption.Keys) > 0 {
+		next.EncryptionKeys = o.Encryption.Keys.Names()
+	}
 	if o.k0s != nil && (o.State.HasClusterUID || o.State.IsIdentityConfirmed()) {
 		next.Storage = cmp.Or(string(o.k0s.ClusterUID), next.Storage)
 		// Record only an endpoint that has responded. The kubeconfig follows an endpoint change one reconcile later.

@@ -321,6 +321,7 @@ func (sim *simulator) restore(arg int) {
 			o.Now, o.ControlPlane, o.Cluster = at(sim.now), ns.ControlPlane, ns.Cluster
 			o.Machines, _ = ns.Partition()
 			o.Workload = sim.readWorkload(reconcileFaults{unreachable: arg%3 == 0 || sim.misrouted})
+			o.Encryption = sim.decideKeys(o)
 			s, history = state.Build(o, history)
 			sim.checkDuringRestore(o, sim.chain.Decide(&s))
 			sim.advance(tick)

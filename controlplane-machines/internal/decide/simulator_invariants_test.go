@@ -165,6 +165,7 @@ func (sim *simulator) checkFinalState() {
 	case !deleted:
 		sim.checkConverged()
 		sim.checkUpdatesEnded()
+		sim.checkRotationEnded()
 	}
 	sim.cover("converged")
 }

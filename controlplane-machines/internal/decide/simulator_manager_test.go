@@ -71,6 +71,7 @@ func (sim *simulator) objects(m management, workload *k0snode.Objects) state.Obj
 			o.Infrastructure = append(o.Infrastructure, n.infra)
 		}
 	}
+	o.Encryption = sim.decideKeys(o)
 	return o
 }
 
@@ -139,7 +140,8 @@ func (sim *simulator) reconcile(r reconcileFaults) decide.Action {
 	sim.history = next
 	writes := &writer{simulator: sim, left: r.crash}
 	defer sim.updateCache()
-	if sim.recordState(&s, workload, writes) || sim.reconcileRestore(&s, workload, before, writes) {
+	if sim.reconcileKeys(cached, workload, writes) ||
+		sim.recordState(&s, workload, writes) || sim.reconcileRestore(&s, workload, before, writes) {
 		return decide.Action{}
 	}
 	action := sim.chain.Decide(&s)

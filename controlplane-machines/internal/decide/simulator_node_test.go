@@ -20,6 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/testenv/secretstore"
 )
 
 // node is a simulated machine together with its API objects.
@@ -30,6 +31,7 @@ type node struct {
 	revision  revision
 	behavior  behavior
 	k0s       installation
+	apiServer secretstore.Server
 
 	// Objects in the management cluster. They are copied on write, so that cached snapshots do not change.
 	machine *clusterv1.Machine
@@ -185,6 +187,7 @@ func (n *node) missing(sim *simulator, action decide.Action) []edit {
 	if n.config == nil {
 		edits = append(edits, edit{func() {
 			n.config = sim.configOf(n.name, action.Role)
+			sim.deliverKeys(n)
 			n.revision.version, n.revision.badConfig = sim.revision.version, sim.revision.badConfig
 		}, "creates config " + n.name})
 	}

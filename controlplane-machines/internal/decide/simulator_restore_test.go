@@ -203,6 +203,9 @@ func (sim *simulator) startFromSnapshot(n *node) {
 	}
 	n.joinRequestedAt, n.votedSince, n.peer = sim.now, sim.now, &peer{node: n, voter: true, started: true}
 	sim.etcd, sim.list = etcd{simulator: sim, members: []*peer{n.peer}}, k0snode.MemberList{}
+	if sim.keys != nil {
+		sim.keys.store.Data = sim.keys.snapshots[len(sim.keys.snapshots)/2]
+	}
 	sim.changed("%s starts from the snapshot", n.name)
 }
 

@@ -151,6 +151,9 @@ func (sc scenario) trace(chain decide.Chain) string {
 }
 
 func (sim *simulator) step(s step) {
+	if sim.keyStep(s) {
+		return
+	}
 	some := func(list []int) int { return list[s.arg%len(list)] }
 	switch s.kind {
 	case "reconcile":

@@ -103,6 +103,7 @@ type simulator struct {
 
 	// restores is nil unless the scenario restores a snapshot.
 	restores *restores
+	keys     *keyState
 
 	history  state.History
 	cache    [cacheDepth]management
@@ -231,6 +232,7 @@ func (sim *simulator) tick() {
 		sim.terminate(n)
 	}
 	sim.serveMemberList()
+	sim.serveSecrets()
 	// Drop nodes that have no remaining objects.
 	sim.nodes = slices.DeleteFunc(sim.nodes, func(n *node) bool {
 		return n.gone && n.member == nil && n.peer == nil && !n.controlNode

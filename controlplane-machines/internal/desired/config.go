@@ -175,6 +175,7 @@ func ControllerConfig(
 	config := &bootstrapv1.K0sControllerConfig{ObjectMeta: p.meta(name)}
 	config.OwnerReferences = p.owners()
 	config.Spec.Role = role
+	config.Spec.SecretsEncryption = bootstrapv1.ControllerEncryption(p.Encryption.Setup())
 	config.Spec.Version = p.ControlPlane.Spec.Version
 	config.Spec.K0sConfigSpec = *WithWorkerDefault(new(ConfigSpec(p.ControlPlane)))
 	config.Spec.K0s = runtime.RawExtension{Raw: document}

@@ -16,6 +16,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 )
 
 // Params are the inputs of the builders.
@@ -24,6 +25,8 @@ type Params struct {
 	Cluster *clusterv1.Cluster
 	// ControlPlane provides the spec.
 	ControlPlane *controlplanev1.K0sControlPlane
+	// Encryption selects the keys for Secrets.
+	Encryption encryption.Decision
 }
 
 // labels returns the labels that identify a child object. They never change and override the user's labels.

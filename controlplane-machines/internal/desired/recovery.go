@@ -3,6 +3,8 @@
 package desired
 
 import (
+	"maps"
+
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -24,6 +26,9 @@ func RecoverySecret(p Params, pairs map[pki.Purpose]*corev1.Secret) *corev1.Secr
 		Data: map[string][]byte{identity.SecretKey: []byte(p.ControlPlane.Annotations[identity.Annotation])},
 	}
 	records.CopyRemediation(&p.ControlPlane.ObjectMeta, &secret.ObjectMeta)
+	if p.Encryption.Ready() {
+		maps.Copy(secret.Data, p.Encryption.Spare())
+	}
 	for purpose, stored := range pairs {
 		pair := pki.PairOf(purpose, stored)
 		secret.Data[string(purpose)+".crt"], secret.Data[string(purpose)+".key"] = pair.Cert, pair.Key

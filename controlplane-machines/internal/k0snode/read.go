@@ -23,6 +23,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
@@ -30,6 +31,8 @@ import (
 type Objects struct {
 	// ClusterUID is the UID of the kube-system namespace, which identifies the cluster.
 	ClusterUID types.UID
+	// Encryption is the annotation of kube-system with the progress of a key rotation.
+	Encryption string
 	// Members are the EtcdMembers. There are none with external storage.
 	Members []EtcdMember
 	// ControlNodes is empty if autopilot is disabled.
@@ -73,7 +76,10 @@ func (r Reader) Read(ctx context.Context) (Objects, error) {
 	if client.IgnoreNotFound(err) != nil {
 		return Objects{}, fmt.Errorf("getting the namespace %s: %w", metav1.NamespaceSystem, err)
 	}
-	return Objects{ClusterUID: system.UID, Members: members, ControlNodes: nodes, Leases: leases}, nil
+	return Objects{
+		ClusterUID: system.UID, Encryption: system.Annotations[encryption.ProgressAnnotation],
+		Members: members, ControlNodes: nodes, Leases: leases,
+	}, nil
 }
 
 // Members reads only the EtcdMembers.

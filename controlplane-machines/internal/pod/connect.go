@@ -74,7 +74,12 @@ func (c *cluster) addFlags(flags *pflag.FlagSet) {
 
 // open loads the credentials, and checks that the expected cluster responds.
 func (c *cluster) open(ctx context.Context, pkiDir string) error {
-	if err := cmp.Or(c.loadKubeconfig(), c.issueCertificate(pkiDir)); err != nil {
+	text, err := os.ReadFile(c.kubeconfig)
+	if err != nil {
+		return fmt.Errorf("reading the kubeconfig Secret: %w", err)
+	}
+	ca, err := etcdsnapshot.ReadPair(pkiDir, pki.EtcdCA)
+	if err := cmp.Or(err, c.loadKubeconfig(text), c.issueCertificate(ca)); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
@@ -89,11 +94,7 @@ func (c *cluster) open(ctx context.Context, pkiDir string) error {
 	return nil
 }
 
-func (c *cluster) loadKubeconfig() error {
-	text, err := os.ReadFile(c.kubeconfig)
-	if err != nil {
-		return fmt.Errorf("reading the kubeconfig Secret: %w", err)
-	}
+func (c *cluster) loadKubeconfig(text []byte) error {
 	config, err := kubeconfig.RESTConfig(text)
 	if err != nil {
 		return err
@@ -109,11 +110,7 @@ func (c *cluster) loadKubeconfig() error {
 }
 
 // issueCertificate issues a client certificate whose private key never leaves the process.
-func (c *cluster) issueCertificate(pkiDir string) error {
-	pair, err := etcdsnapshot.ReadPair(pkiDir, pki.EtcdCA)
-	if err != nil {
-		return err
-	}
+func (c *cluster) issueCertificate(pair pki.Pair) error {
 	ca, err := pki.ParseCA(pair)
 	if err != nil {
 		return err

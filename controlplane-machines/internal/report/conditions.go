@@ -16,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
@@ -34,6 +35,7 @@ func rules() []conditions.Rule[Input] {
 		{Type: controlplanev1.ControlPlaneComponentsHealthyCondition, Evaluate: Input.componentsHealthy},
 		{Type: controlplanev1.MachinesReadyCondition, Evaluate: Input.machinesReady},
 		{Type: controlplanev1.MachinesUpToDateCondition, Evaluate: Input.machinesUpToDate},
+		{Type: encryption.SecretsEncryptedCondition, Evaluate: Input.secretsEncrypted},
 		{Type: controlplanev1.RollingOutCondition, Evaluate: Input.rollingOut},
 		{Type: controlplanev1.ScalingUpCondition, Evaluate: Input.scalingUp},
 		{Type: controlplanev1.ScalingDownCondition, Evaluate: Input.scalingDown},
@@ -41,6 +43,8 @@ func rules() []conditions.Rule[Input] {
 		{Type: controlplanev1.AvailableCondition, Evaluate: Input.available},
 	}
 }
+
+func (in Input) secretsEncrypted() conditions.Result { return in.Encryption.Condition(in.Rewrite) }
 
 // expiryWarningPeriod is how long before its expiry a certificate is reported.
 const expiryWarningPeriod = 90 * 24 * time.Hour

@@ -20,6 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -52,6 +53,8 @@ type Input struct {
 	CertificateValidities map[string]time.Duration
 	// Pairs are the CAs and the service account key of the cluster.
 	Pairs map[pki.Purpose]pki.Pair
+	// Rewrite is the progress of a key rotation in the workload cluster.
+	Rewrite encryption.Workload
 	// State is the snapshot of this reconcile. It is nil if a read failed.
 	State *state.State
 	// Components is the health of the scheduler, the controller manager and the konnectivity agents. AgentAddress is the

@@ -35,7 +35,8 @@ func fenced() restore.Record {
 			Started: started, BackupSince: started, Old: []string{"old"}, Machine: "new",
 			From: controlplanev1.RestoreFromSpec{
 				Snapshot: "a.db", Certificates: "Restore", NewerSnapshots: "Block", SnapshotLocation: backupv1.SnapshotLocation{
-					ClaimName: "unused", ServiceAccount: "backup", Bucket: backupv1.BucketSpec{URL: "s3://a", SecretName: "a"},
+					ClaimName: "unused", KeySecretName: "unused",
+					ServiceAccount: "backup", Bucket: backupv1.BucketSpec{URL: "s3://a", SecretName: "a"},
 				},
 			},
 		},

@@ -20,6 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -39,6 +40,8 @@ type Objects struct {
 	Infrastructure []*unstructured.Unstructured
 	// HasCertificates is true if all CAs exist and are valid.
 	HasCertificates bool
+	// Encryption selects the keys for Secrets.
+	Encryption encryption.Decision
 	// Blockers are the reasons why no Machine can be created or replaced.
 	Blockers []string
 	// Backups is the backup catalog.
@@ -195,6 +198,7 @@ func (o Objects) machine(machine *clusterv1.Machine, comparison desired.Comparis
 		!desired.AwaitsAdoption(machine) && !o.configMatchesSpec(config) {
 		result.Outdated = append(result.Outdated, configOutdated)
 	}
+	result.Outdated = append(result.Outdated, o.encryptionOutdated(machine.Name)...)
 	return result
 }
 
@@ -353,7 +357,7 @@ func (o Objects) partialMachine(name string, comparison desired.Comparison) Mach
 	if !slices.ContainsFunc(since, time.Time.IsZero) {
 		result.DeletingSince = slices.MaxFunc(since, time.Time.Compare)
 	}
-	result.Outdated = o.partialMachineOutdated(name, comparison)
+	result.Outdated = append(o.partialMachineOutdated(name, comparison), o.encryptionOutdated(name)...)
 	return result
 }
 

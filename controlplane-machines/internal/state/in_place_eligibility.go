@@ -19,7 +19,8 @@ func (o Objects) selectUpdateMethod(s *State, m *Machine, comparison desired.Com
 // replacementReason returns the reason why a Machine cannot be updated in place, or "".
 func (o Objects) replacementReason(s *State, m *Machine, comparison desired.Comparison) string {
 	switch {
-	case comparison.RequiresNewMachine(m.Object, o.infrastructure(m.Name)) || !o.hasSameSettings(m, comparison):
+	case comparison.RequiresNewMachine(m.Object, o.infrastructure(m.Name)) || !o.hasSameSettings(m, comparison),
+		len(o.encryptionOutdated(m.Name)) > 0:
 		return "only version, k0sBuild, downloadURL and downloadOptions can change in place"
 	case m.IsNotJoined():
 		return "the Machine has not joined"

@@ -28,6 +28,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/manager"
@@ -122,6 +123,8 @@ func (ControlPlane) ValidateCreate(
 	errs = append(errs, validateMetadata(metadataOf(none), metadataOf(controlPlane.Spec))...)
 	errs = append(errs, validateBackup(controlPlane.Spec)...)
 	errs = append(errs, validateRestoreFrom(nil, controlPlane)...)
+	errs = append(errs,
+		encryption.Validate(encryption.Spec{}, encryptionOf(controlPlane), &controlplanev1.K0sControlPlane{})...)
 	errs = append(errs, validateInstall(none, controlPlane.Spec)...)
 	errs = append(errs,
 		validateKonnectivity(field.NewPath("spec"), controlPlane.Spec.Konnectivity, controlPlane.Spec.K0sConfigSpec)...)
@@ -145,8 +148,10 @@ func (c ControlPlane) ValidateUpdate(
 	otherErrs = append(otherErrs, validateRestoreFrom(before, after)...)
 	otherErrs = append(otherErrs, validateInstall(before.Spec, after.Spec)...)
 	otherErrs = append(otherErrs, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, current)...)
+	otherErrs = append(otherErrs, encryption.Validate(encryptionOf(before), encryptionOf(after), before)...)
+	warnings := append(specWarnings(after), encryption.Warnings(encryptionOf(before), encryptionOf(after))...)
 	if sameDocument && sameVersion && before.DesiredReplicas() == after.DesiredReplicas() {
-		return specWarnings(after), invalid("K0sControlPlane", after.Name, otherErrs)
+		return warnings, invalid("K0sControlPlane", after.Name, otherErrs)
 	}
 	parsed, errs := parseSpec(after)
 	if sameDocument && sameVersion {
@@ -158,7 +163,7 @@ func (c ControlPlane) ValidateUpdate(
 	if !sameVersion {
 		errs = append(errs, validateVersionChange(c.remainingVersions(ctx, before, parsed.version), parsed.version)...)
 	}
-	return append(specWarnings(after), pinnedBinaryWarning(before.Spec, after.Spec)...),
+	return append(warnings, pinnedBinaryWarning(before.Spec, after.Spec)...),
 		invalid("K0sControlPlane", after.Name, append(errs, otherErrs...))
 }
 

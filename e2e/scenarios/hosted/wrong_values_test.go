@@ -25,6 +25,7 @@ var wrongValues = []wrongValue{
 	{"version", `"v1.30.0+k0s", "image": null`, "spec.version"},
 	{"controlPlaneEndpoint", `{"host": "192.0.2.1"}`, "immutable once set"},
 	{"kubeconfigGeneration", `-1`, "spec.kubeconfigGeneration"},
+	{"secretsEncryption", `{"keyGeneration": 0}`, "spec.secretsEncryption.keyGeneration"},
 	{"monitoring", `{"enabled": "always"}`, "monitoring.enabled"},
 	{"rollout", `{"after": "tomorrow"}`, "spec.rollout.after"},
 	{"k0sBuild", `99, "version": "v1.36.3+k0s", "image": null`, "ImagePullBackOff"},

@@ -10,6 +10,7 @@ import (
 )
 
 // SnapshotLocation is the PersistentVolumeClaim or bucket that stores snapshots.
+// +kubebuilder:validation:XValidation:rule="!has(self.keySecretName) || has(self.claimName)",message="keySecretName requires claimName; remove it, because a bucket uses the key in bucket.secretName"
 type SnapshotLocation struct {
 	// claimName is the name of an existing PersistentVolumeClaim in the same namespace that stores the snapshots. Several
 	// control planes can share the claim, and the provider never deletes it. Mutually exclusive with bucket.
@@ -17,6 +18,13 @@ type SnapshotLocation struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	ClaimName string `json:"claimName,omitempty"`
+
+	// keySecretName is the name of a Secret whose encryption-key entry contains the output of age-keygen. With
+	// secretsEncryption, that key protects the cluster's keys in the snapshots on claimName. Keep a copy of it elsewhere.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	KeySecretName string `json:"keySecretName,omitempty"`
 
 	// bucket is an object storage bucket that stores the snapshots in encrypted form. Several control planes can share
 	// the bucket. Mutually exclusive with claimName.
@@ -34,6 +42,9 @@ type SnapshotLocation struct {
 
 // Name returns the bucket URL or the claim name, or "" if neither is set.
 func (p SnapshotLocation) Name() string { return cmp.Or(p.Bucket.URL, p.ClaimName) }
+
+// AgeSecretName returns the name of the Secret with the age keys, or "".
+func (p SnapshotLocation) AgeSecretName() string { return cmp.Or(p.Bucket.SecretName, p.KeySecretName) }
 
 // BucketSpec identifies a bucket in Amazon S3, Google Cloud Storage, Azure Blob Storage or a compatible service.
 type BucketSpec struct {

@@ -41,6 +41,9 @@ func (s *Store) Stage(ctx context.Context, in Staging) (staged.Report, error) {
 		return staged.Report{}, err
 	}
 	record, err := prepare.Snapshot(filepath.Join(in.Dir, in.Snapshot), in.Target)
+	if err == nil {
+		record, err = record.OpenWith(s.identities)
+	}
 	if err != nil {
 		return staged.Report{}, err
 	}

@@ -43,21 +43,11 @@ type Store struct {
 // New returns a Store. keys contains one age-keygen key per line; the first key is used for encryption. It returns an
 // error if the keys cannot be parsed.
 func New(bucket *blob.Bucket, keys string) (*Store, error) {
-	const invalidKey = "encryption-key must contain the output of age-keygen: a line that starts with AGE-SECRET-KEY-1"
-	identities, err := age.ParseIdentities(strings.NewReader(strings.TrimSpace(keys)))
+	parsed, err := snapshots.ParseAgeKeys(keys)
 	if err != nil {
-		return nil, errors.New(invalidKey) // The parser's error may contain the key.
+		return nil, err
 	}
-	store := &Store{bucket: bucket, identities: identities}
-	switch key := identities[0].(type) {
-	case *age.X25519Identity:
-		store.recipient = key.Recipient()
-	case *age.HybridIdentity:
-		store.recipient = key.Recipient()
-	default:
-		return nil, errors.New(invalidKey)
-	}
-	return store, nil
+	return &Store{bucket: bucket, recipient: parsed.Recipient, identities: parsed.Identities}, nil
 }
 
 // Upload stores a snapshot and then downloads it over the local file, so that verification covers the stored copy. It

@@ -47,12 +47,15 @@ type Snapshotter struct {
 	Report string
 	// Label is the text of the [snapshots.Label].
 	Label string
+	// AgeKeys seal the record if PKI also contains encryption keys.
+	AgeKeys string
 	// Clock provides the timestamp in snapshot names.
 	Clock clock.PassiveClock
 }
 
 // AddFlags registers the flags that both providers use.
 func (s *Snapshotter) AddFlags(flags *pflag.FlagSet) {
+	s.AgeKeys = os.Getenv(snapshots.EnvEncryptionKey)
 	flags.StringVar(&s.PKI, "pki", "", "Directory with the cluster's CAs.")
 	flags.StringVar(&s.Prefix, "prefix", "", "Key prefix of the cluster in etcd.")
 	flags.StringVar(&s.Volume, "volume", "", "Directory that stores the snapshots.")
@@ -88,6 +91,9 @@ func (s *Snapshotter) save(ctx context.Context, config clientv3.Config, path str
 	local, link := filepath.Join(s.Work, "sent.db"), filepath.Join(s.Work, File)
 	if _, err := snapshot.SaveWithVersion(ctx, zap.NewNop(), config, local); err != nil {
 		return 0, fmt.Errorf("taking a snapshot: %w", err)
+	}
+	if err := checkKeys(local, s.Prefix); err != nil {
+		return 0, err
 	}
 	size, err := copyAtomically(local, path)
 	if err != nil {
@@ -144,6 +150,9 @@ func (s *Snapshotter) record(ctx context.Context, client clientv3.KV) error {
 		if cluster.Pairs[purpose], err = ReadPair(s.PKI, purpose); err != nil {
 			return err
 		}
+	}
+	if cluster, err = s.seal(cluster); err != nil {
+		return err
 	}
 	text := snapshots.RecordFormat().Encode(cluster)
 	stored, err := client.Get(ctx, snapshots.RecordKey)

@@ -108,13 +108,14 @@ func (r *Runner) ReadCatalog(ctx context.Context, controlPlane client.Object) (e
 
 // ReadLocation reads the claim or the Secret that spec.backup references. live reads the cluster in which the Jobs run.
 func (r *Runner) ReadLocation(ctx context.Context, live client.Reader) (err error) {
-	switch b, location := r.State, r.State.ControlPlane.Settings; {
-	case location.ClaimName != "":
+	b, location := r.State, r.State.ControlPlane.Settings
+	if location.ClaimName != "" {
 		if b.Claim, err = find(ctx, live, b.Cluster.Namespace, location.ClaimName, &corev1.PersistentVolumeClaim{}); b.Claim != nil {
 			b.RestorePods, err = r.listPods(ctx, r.Cache, client.MatchingLabels{contract.RoleLabel: runs.RestoreRole})
 		}
-	case location.Bucket.SecretName != "":
-		b.Credentials, err = find(ctx, live, b.Cluster.Namespace, location.Bucket.SecretName, &corev1.Secret{})
+	}
+	if err == nil && location.AgeSecretName() != "" {
+		b.Credentials, err = find(ctx, live, b.Cluster.Namespace, location.AgeSecretName(), &corev1.Secret{})
 	}
 	return err
 }

@@ -127,7 +127,7 @@ func hash(values ...any) string {
 // locationProblem explains why no Job could access the backup location, or returns "".
 func locationProblem(b *State) string {
 	settings := b.ControlPlane.Settings
-	switch claim, secret := settings.ClaimName, settings.Bucket.SecretName; {
+	switch claim, secret := settings.ClaimName, settings.AgeSecretName(); {
 	case claim != "" && b.Claim == nil:
 		return "PersistentVolumeClaim " + claim + " does not exist; create it or change spec.backup.claimName"
 	case claim != "" && !b.Claim.DeletionTimestamp.IsZero():

@@ -55,6 +55,11 @@ type Record struct {
 	Prefix string `json:"prefix"`
 	// Pairs are the CAs and the ServiceAccount signing key. The etcd CA is omitted because no external client depends on it.
 	Pairs map[pki.Purpose]pki.Pair `json:"pairs"`
+	// Keys encrypt the cluster's Secrets. A record that has them must be sealed before it is stored in etcd.
+	Keys map[string][]byte `json:"keys,omitempty"`
+	// Sealed replaces Pairs and Keys, and KeyNames lists those keys; see [Record.Seal].
+	Sealed   []byte   `json:"sealed,omitempty"`
+	KeyNames []string `json:"keyNames,omitempty"`
 }
 
 // Info describes a snapshot.

@@ -62,6 +62,7 @@ func TestRetention_BurstKeepsHistory(t *testing.T) {
 func TestFormats(t *testing.T) {
 	t.Parallel()
 	testenv.GoldenRecord(t, snapshots.RecordFormat(), snapshots.Record{
+		Keys: map[string][]byte{"key-1-66687aad": {0}}, Sealed: []byte("age"), KeyNames: []string{"key-1-66687aad"},
 		Storage: "uid",
 		Prefix:  "/tiger",
 		Pairs:   map[pki.Purpose]pki.Pair{pki.KubernetesCA: {Cert: []byte("a"), Key: []byte("b")}},

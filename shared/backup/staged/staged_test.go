@@ -25,7 +25,9 @@ func report() staged.Report {
 
 func TestFormats(t *testing.T) {
 	t.Parallel()
-	testenv.GoldenRecord(t, staged.ReportFormat(), report())
+	sample := report()
+	sample.Record.Keys, sample.Record.KeyNames, sample.Record.Sealed = map[string][]byte{"a": {0}}, []string{"a"}, []byte("age")
+	testenv.GoldenRecord(t, staged.ReportFormat(), sample)
 	testenv.GoldenRecord(t, staged.DownloadFormat(),
 		staged.Download{Machine: "tiger-x7k2p", URL: "https://example.com/copy", SHA256: "sum", Key: staged.Key("a").FileKey()})
 }

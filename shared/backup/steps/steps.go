@@ -81,12 +81,19 @@ func (b Builder) Bucket(
 		append([]corev1.VolumeMount{{Name: volumeCredentials, MountPath: credentialsPath, ReadOnly: true}}, mounts...),
 		append([]string{"--url=" + bucket.URL, "--credentials=" + credentialsPath}, args...)...)
 	container.Command = []string{"/bucket", command}
-	container.Env = []corev1.EnvVar{{
-		Name: snapshots.EnvEncryptionKey,
-		ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
-			LocalObjectReference: corev1.LocalObjectReference{Name: bucket.SecretName}, Key: KeyEncryption,
-		}},
-	}}
+	return WithAgeKeys(container, bucket.SecretName)
+}
+
+// WithAgeKeys gives a container the age keys of a Secret, but none of its other entries. The name may be empty.
+func WithAgeKeys(container corev1.Container, secret string) corev1.Container {
+	if secret != "" {
+		container.Env = append(container.Env, corev1.EnvVar{
+			Name: snapshots.EnvEncryptionKey,
+			ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
+				LocalObjectReference: corev1.LocalObjectReference{Name: secret}, Key: KeyEncryption,
+			}},
+		})
+	}
 	return container
 }
 

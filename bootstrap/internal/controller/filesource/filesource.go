@@ -28,6 +28,7 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/encryption"
 )
 
 // retryDelay is the polling interval for a missing or invalid source. Sources without the label
@@ -99,6 +100,21 @@ func Secret(
 	s := &sources{live: live, namespace: namespace, read: map[source]*corev1.Secret{}}
 	content, err := s.content(ctx, field, secretSource(ref))
 	return strings.TrimSpace(string(content)), err
+}
+
+// EncryptionConfig returns the file for spec.secretsEncryption of a controller. It returns the same errors as [Resolve].
+func EncryptionConfig(
+	ctx context.Context, live client.Reader, cluster client.ObjectKey, spec bootstrapv1.ControllerEncryption,
+) ([]byte, error) {
+	secret, key := &corev1.Secret{}, client.ObjectKey{Namespace: cluster.Namespace, Name: encryption.SecretName(cluster.Name)}
+	if err := live.Get(ctx, key, secret); client.IgnoreNotFound(err) != nil {
+		return nil, fmt.Errorf("getting Secret %s: %w", key.Name, err)
+	}
+	keys := encryption.KeysIn(secret.Data)
+	if lacking := keys.Lacking(spec.Keys); len(lacking) > 0 {
+		return nil, missing("spec.secretsEncryption.keys", "Secret %s has no key %q; restore the Secret", key.Name, lacking[0])
+	}
+	return keys.Config(encryption.Setup(spec)), nil
 }
 
 // Secrets returns the sorted names of the Secrets that the spec references.

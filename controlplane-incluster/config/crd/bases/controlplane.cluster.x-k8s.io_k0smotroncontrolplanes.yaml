@@ -1078,6 +1078,13 @@ spec:
                     maximum: 1000
                     minimum: 0
                     type: integer
+                  keySecretName:
+                    description: |-
+                      keySecretName is the name of a Secret whose encryption-key entry contains the output of age-keygen. With
+                      secretsEncryption, that key protects the cluster's keys in the snapshots on claimName. Keep a copy of it elsewhere.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
                   schedule:
                     description: |-
                       schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
@@ -1098,6 +1105,9 @@ spec:
                 x-kubernetes-validations:
                 - message: backup must have exactly one of claimName and bucket
                   rule: has(self.claimName) != has(self.bucket)
+                - message: keySecretName requires claimName; remove it, because a
+                    bucket uses the key in bucket.secretName
+                  rule: '!has(self.keySecretName) || has(self.claimName)'
               certificates:
                 description: |-
                   certificates is accepted for compatibility with k0sproject's k0smotron and has no effect. Leaf certificates are
@@ -2290,6 +2300,13 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
+                  keySecretName:
+                    description: |-
+                      keySecretName is the name of a Secret whose encryption-key entry contains the output of age-keygen. With
+                      secretsEncryption, that key protects the cluster's keys in the snapshots on claimName. Keep a copy of it elsewhere.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
                   newerSnapshots:
                     description: |-
                       newerSnapshots applies if a Cluster with the same namespace and name has left a newer verified snapshot, which
@@ -2323,6 +2340,9 @@ spec:
                 x-kubernetes-validations:
                 - message: restoreFrom must have exactly one of claimName and bucket
                   rule: has(self.claimName) != has(self.bucket)
+                - message: keySecretName requires claimName; remove it, because a
+                    bucket uses the key in bucket.secretName
+                  rule: '!has(self.keySecretName) || has(self.claimName)'
               rollout:
                 description: rollout triggers a rollout without any other change to
                   the spec.
@@ -2334,6 +2354,22 @@ spec:
                       certificates and the pod template of the installed provider version.
                     format: date-time
                     type: string
+                type: object
+              secretsEncryption:
+                description: |-
+                  secretsEncryption encrypts Secrets at rest. Adding it or rotating the key restarts the k0s pods twice. Removing it
+                  decrypts the Secrets. It cannot be combined with the API server flag encryption-provider-config.
+                properties:
+                  keyGeneration:
+                    description: |-
+                      keyGeneration selects the key, which the provider generates. Start with 1, and raise it to rotate the key. Lowering
+                      it has no effect.
+                    format: int32
+                    maximum: 200
+                    minimum: 1
+                    type: integer
+                required:
+                - keyGeneration
                 type: object
               service:
                 description: service configures the Service that exposes the API server
@@ -2943,6 +2979,11 @@ spec:
               message: remoteHostCluster cannot be added or removed, because the data
                 would stay behind; restore a snapshot into a new Cluster instead
               rule: has(self.remoteHostCluster) == has(oldSelf.remoteHostCluster)
+            - fieldPath: .backup
+              message: with secretsEncryption, backups to a volume need an age key
+                to protect the keys that they contain; set backup.keySecretName
+              rule: '!has(self.secretsEncryption) || !has(self.backup) || !has(self.backup.claimName)
+                || has(self.backup.keySecretName)'
           status:
             description: status is the observed state.
             minProperties: 1

@@ -1074,6 +1074,13 @@ spec:
                             maximum: 1000
                             minimum: 0
                             type: integer
+                          keySecretName:
+                            description: |-
+                              keySecretName is the name of a Secret whose encryption-key entry contains the output of age-keygen. With
+                              secretsEncryption, that key protects the cluster's keys in the snapshots on claimName. Keep a copy of it elsewhere.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
                           schedule:
                             description: |-
                               schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
@@ -1094,6 +1101,9 @@ spec:
                         x-kubernetes-validations:
                         - message: backup must have exactly one of claimName and bucket
                           rule: has(self.claimName) != has(self.bucket)
+                        - message: keySecretName requires claimName; remove it, because
+                            a bucket uses the key in bucket.secretName
+                          rule: '!has(self.keySecretName) || has(self.claimName)'
                       certificates:
                         description: |-
                           certificates is accepted for compatibility with k0sproject's k0smotron and has no effect. Leaf certificates are
@@ -2226,6 +2236,22 @@ spec:
                               More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/
                             type: object
                         type: object
+                      secretsEncryption:
+                        description: |-
+                          secretsEncryption encrypts Secrets at rest. Adding it or rotating the key restarts the k0s pods twice. Removing it
+                          decrypts the Secrets. It cannot be combined with the API server flag encryption-provider-config.
+                        properties:
+                          keyGeneration:
+                            description: |-
+                              keyGeneration selects the key, which the provider generates. Start with 1, and raise it to rotate the key. Lowering
+                              it has no effect.
+                            format: int32
+                            maximum: 200
+                            minimum: 1
+                            type: integer
+                        required:
+                        - keyGeneration
+                        type: object
                       service:
                         description: service configures the Service that exposes the
                           API server and konnectivity.
@@ -2773,6 +2799,11 @@ spec:
                         the data would stay behind; restore a snapshot into a new
                         Cluster instead
                       rule: has(self.remoteHostCluster) == has(oldSelf.remoteHostCluster)
+                    - fieldPath: .backup
+                      message: with secretsEncryption, backups to a volume need an
+                        age key to protect the keys that they contain; set backup.keySecretName
+                      rule: '!has(self.secretsEncryption) || !has(self.backup) ||
+                        !has(self.backup.claimName) || has(self.backup.keySecretName)'
                 type: object
             required:
             - template

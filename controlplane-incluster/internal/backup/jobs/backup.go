@@ -61,6 +61,7 @@ func (b Builder) backupSteps(backup Backup) []corev1.Container {
 	// Omit ".svc" to bypass the pod's host alias and reach the live etcd.
 	snapshot := b.dataStep(steps.ContainerSnapshot, b.Names.EtcdService()+"."+b.Names.Namespace,
 		"--prefix="+backup.Prefix, "--dir="+backup.Dir, "--report="+steps.ReportPath)
+	snapshot = steps.WithAgeKeys(snapshot, backup.Settings.AgeSecretName())
 	verification := []corev1.Container{
 		b.shared().Etcdutl([]corev1.VolumeMount{steps.ReadOnlySnapshots(), {Name: steps.VolumeWork, MountPath: steps.WorkPath}},
 			steps.WorkPath+"/snapshot.db", "--data-dir="+steps.WorkPath+"/"+path.Base(etcd.DataDir)),

@@ -193,3 +193,21 @@ Ingress:
     - ingress:
         className: null
         parentRefs: [{group: gateway.networking.k8s.io, kind: Gateway, namespace: a, name: a, sectionName: a, port: 443}]
+
+Encryption:
+  steps:
+  - preview:
+    - restarts the API server without downtime
+    - restarts the API server again to activate the encryption key
+    - then rewrites all Secrets with key generation 1
+    patches:
+    - secretsEncryption: {keyGeneration: 1}
+  - preview: [restarts the API server without downtime, then rewrites all Secrets without encryption]
+    patches:
+    - secretsEncryption: null
+  - patches: # Rejected
+    - {secretsEncryption: {keyGeneration: 1}, backup: {claimName: a}}
+    - backup: {bucket: {url: "s3://a", secretName: a}, keySecretName: a}
+    - restoreFrom: {bucket: {url: "s3://a", secretName: a}, keySecretName: a, snapshot: a.db}
+    - mounts: [{path: /a, secret: {secretName: a}}]
+      k0sConfig: {spec: {api: {extraArgs: {encryption-provider-config: /a/a.yaml}}}}

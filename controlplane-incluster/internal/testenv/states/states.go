@@ -45,6 +45,9 @@ const (
 type Snapshot struct {
 	*state.State
 
+	// Rewrite optionally executes plan.RewriteSecrets.
+	Rewrite func()
+
 	t *testing.T
 	// unobserved contains the child objects that are not part of a State, by kind and name.
 	unobserved map[string]client.Object

@@ -68,6 +68,12 @@ func (s *Snapshot) execute(action plan.Action) {
 		}
 	case plan.Create:
 		s.store(a.Object, a.Object)
+	case plan.RewriteSecrets:
+		if s.Rewrite != nil {
+			s.Rewrite()
+		}
+	case plan.PatchData:
+		s.store(a.Secret, a.Updated)
 	case plan.Delete:
 		s.store(a.Object, nil)
 	case plan.PatchMetadata:
@@ -238,6 +244,8 @@ func (s *Snapshot) storeSecret(key, value client.Object) {
 		s.K0s.RevisionSecrets = replace(s.K0s.RevisionSecrets)
 	case role == desired.RoleMount:
 		s.Settings.MountCopies = replace(s.Settings.MountCopies)
+	case role == desired.RoleEncryption:
+		s.EncryptionSecret = secret
 	case role == desired.RoleIdentity:
 		s.IdentitySecret = secret
 	case role == desired.RoleEtcdServer:

@@ -167,6 +167,13 @@ spec:
                     maximum: 1000
                     minimum: 0
                     type: integer
+                  keySecretName:
+                    description: |-
+                      keySecretName is the name of a Secret whose encryption-key entry contains the output of age-keygen. With
+                      secretsEncryption, that key protects the cluster's keys in the snapshots on claimName. Keep a copy of it elsewhere.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
                   schedule:
                     description: |-
                       schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
@@ -187,6 +194,9 @@ spec:
                 x-kubernetes-validations:
                 - message: backup must have exactly one of claimName and bucket
                   rule: has(self.claimName) != has(self.bucket)
+                - message: keySecretName requires claimName; remove it, because a
+                    bucket uses the key in bucket.secretName
+                  rule: '!has(self.keySecretName) || has(self.claimName)'
               inPlaceUpdate:
                 description: inPlaceUpdate configures updateStrategy InPlace.
                 minProperties: 1
@@ -1880,6 +1890,13 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
+                  keySecretName:
+                    description: |-
+                      keySecretName is the name of a Secret whose encryption-key entry contains the output of age-keygen. With
+                      secretsEncryption, that key protects the cluster's keys in the snapshots on claimName. Keep a copy of it elsewhere.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
                   newerSnapshots:
                     description: |-
                       newerSnapshots applies if a Cluster with the same namespace and name has left a newer verified snapshot in the bucket,
@@ -1914,6 +1931,9 @@ spec:
                 - message: restoreFrom requires bucket instead of claimName, because
                     a machine cannot read a volume of the management cluster
                   rule: has(self.bucket) && !has(self.claimName)
+                - message: keySecretName requires claimName; remove it, because a
+                    bucket uses the key in bucket.secretName
+                  rule: '!has(self.keySecretName) || has(self.claimName)'
               rollout:
                 description: rollout configures time-based replacement of Machines,
                   without any other change to the spec.
@@ -1937,6 +1957,22 @@ spec:
                         minimum: 7
                         type: integer
                     type: object
+                type: object
+              secretsEncryption:
+                description: |-
+                  secretsEncryption encrypts Secrets at rest. Adding it or rotating the key replaces every Machine twice. Removing it
+                  decrypts the Secrets. It cannot be combined with the API server flag encryption-provider-config.
+                properties:
+                  keyGeneration:
+                    description: |-
+                      keyGeneration selects the key, which the provider generates. Start with 1, and raise it to rotate the key. Lowering
+                      it has no effect.
+                    format: int32
+                    maximum: 200
+                    minimum: 1
+                    type: integer
+                required:
+                - keyGeneration
                 type: object
               updateStrategy:
                 default: Recreate

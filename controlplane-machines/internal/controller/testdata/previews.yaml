@@ -147,3 +147,15 @@ InPlace:
     - "cannot update in place: only version, k0sBuild, downloadURL and downloadOptions can change in place"
     patches:
     - {version: v1.36.5, k0sConfigSpec: {args: [--no-taints]}}
+
+Encryption:
+  steps:
+  - preview:
+    - replaces 1 Machine (secretsEncryption)
+    - replaces every Machine again to activate the encryption key
+    - then rewrites all Secrets with key generation 1
+    patches:
+    - secretsEncryption: {keyGeneration: 1}
+  - preview: [replaces 1 Machine (secretsEncryption), then rewrites all Secrets without encryption]
+    patches:
+    - secretsEncryption: null

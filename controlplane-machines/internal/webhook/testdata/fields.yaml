@@ -73,6 +73,12 @@ konnectivity:
   valid:
   - Enabled
   invalid: [Tunnel]
+secretsEncryption:
+  effects: [Encryption]
+  valid:
+  - {keyGeneration: 1}
+  - {keyGeneration: 2}
+  invalid: [{}, {keyGeneration: 0}, {keyGeneration: 201}]
 machineNaming:
   effects: [NewMachines]
   valid:
