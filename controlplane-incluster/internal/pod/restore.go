@@ -16,6 +16,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/backup/etcdsnapshot"
+	"github.com/k0smotron/k0smotron/shared/command"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -31,6 +32,7 @@ func installDataCommand(flags *pflag.FlagSet) func(context.Context) error {
 	flags.StringVar(&r.Storage, "storage", "", "Required UID of the kube-system namespace; empty accepts any UID.")
 	flags.StringVar(&r.Snapshot, "snapshot", "", "Name of the source snapshot.")
 	flags.BoolVar(&r.RevokeTokens, "revoke-tokens", false, "Remove all bootstrap tokens from the data.")
+	command.Optional(flags, "revoke-tokens")
 	flags.Int64Var(&r.Quota, "quota", 0, "Quota of etcd on this volume, in bytes.")
 	return func(context.Context) error { return r.Install() }
 }
