@@ -40,6 +40,7 @@ func TestBackupAndRestore(t *testing.T) {
 	f.sh(t, "workload wait pod hello --for=condition=Ready --timeout=3m")
 
 	cluster.Step(t, "EnableBackups", f.enableBackups)
+	cluster.Step(t, "Defragment", f.defragment)
 	cluster.Step(t, "UnusableSnapshots", f.unusableSnapshots)
 	cluster.Step(t, "ControllersLost", f.controllersLost)
 	cluster.Step(t, "Rollback", f.rollBack)
