@@ -59,6 +59,7 @@ const (
 // +kubebuilder:validation:XValidation:rule="(has(self.storage) && has(self.storage.type) ? self.storage.type : 'etcd') == (has(oldSelf.storage) && has(oldSelf.storage.type) ? oldSelf.storage.type : 'etcd')",message="storage.type is immutable because data is not migrated between datastores; create a new Cluster and migrate the workloads",fieldPath=".storage"
 // +kubebuilder:validation:XValidation:rule=`(has(self.storage) && has(self.storage.etcd) && has(self.storage.etcd.persistence) && has(self.storage.etcd.persistence.storageClass) ? self.storage.etcd.persistence.storageClass : "") == (has(oldSelf.storage) && has(oldSelf.storage.etcd) && has(oldSelf.storage.etcd.persistence) && has(oldSelf.storage.etcd.persistence.storageClass) ? oldSelf.storage.etcd.persistence.storageClass : "")`,message="storage.etcd.persistence.storageClass is immutable because existing volumes cannot change their class; restore a backup into a new Cluster",fieldPath=".storage"
 // +kubebuilder:validation:XValidation:rule=`(has(self.service) && has(self.service.type) ? self.service.type : "") != 'LoadBalancer' || (has(oldSelf.service) && has(oldSelf.service.type) ? oldSelf.service.type : "") != 'LoadBalancer' || (has(self.service) && has(self.service.loadBalancerClass) ? self.service.loadBalancerClass : "") == (has(oldSelf.service) && has(oldSelf.service.loadBalancerClass) ? oldSelf.service.loadBalancerClass : "")`,message="service.loadBalancerClass is immutable because Kubernetes does not allow changing it on a Service; create a new Cluster",fieldPath=".service"
+// +kubebuilder:validation:XValidation:rule=`(has(self.service) && has(self.service.name) ? self.service.name : "") == (has(oldSelf.service) && has(oldSelf.service.name) ? oldSelf.service.name : "")`,message="service.name is immutable because another Service would have another address; keep the current value in your manifest",fieldPath=".service"
 // +kubebuilder:validation:XValidation:rule="!has(self.backup) || !has(self.storage) || !has(self.storage.type) || self.storage.type == 'etcd'",message="backup requires storage.type etcd; back up an external datastore with its own tools",fieldPath=".backup"
 // +kubebuilder:validation:XValidation:rule="!has(self.persistence) || !has(self.storage) || !has(self.storage.kine) || !has(self.storage.kine.dataSourceURL) || !self.storage.kine.dataSourceURL.matches('^(sqlite|file:)')",message="persistence cannot store the SQLite database in storage.kine.dataSourceURL because k0s pods have no persistent volume; remove storage.type and storage.kine to use etcd, or use an external database",fieldPath=".persistence"
 // +kubebuilder:validation:XValidation:rule="has(self.remoteHostCluster) == has(oldSelf.remoteHostCluster)",message="remoteHostCluster cannot be added or removed, because the data would stay behind; restore a snapshot into a new Cluster instead",fieldPath=".remoteHostCluster"
@@ -335,6 +336,15 @@ type PodSettings struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.apiPort) || !has(self.konnectivityPort) || self.apiPort != self.konnectivityPort",message="service.apiPort and service.konnectivityPort must differ",fieldPath=".konnectivityPort"
 // +kubebuilder:validation:XValidation:rule="!has(self.loadBalancerClass) || (has(self.type) && self.type == 'LoadBalancer')",message="service.loadBalancerClass requires service.type LoadBalancer",fieldPath=".loadBalancerClass"
 type ServiceSpec struct {
+	// name is the name of the Service. Defaults to the Cluster's name with the suffix -api. An existing Service is adopted,
+	// and keeps its address, if it has no controller and has the labels cluster.x-k8s.io/cluster-name and
+	// k0smotron.io/role=api. Immutable.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[a-z]([-a-z0-9]*[a-z0-9])?$`
+	Name string `json:"name,omitempty"`
+
 	// type is the type of the Service. Defaults to ClusterIP, which is reachable only from the management cluster's network.
 	// Once the endpoint is set, the type can be changed only if externalAddress or ingress is set.
 	// +optional

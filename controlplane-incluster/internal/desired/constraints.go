@@ -55,6 +55,7 @@ func ConstraintsOf(controlPlane *controlplanev1.K0smotronControlPlane) Constrain
 		pathAPIPort:          fmt.Sprint(service.Ports[0].Port),
 		pathKonnectivityPort: fmt.Sprint(service.Ports[1].Port),
 	}
+	values["spec.service.name"] = spec.Service.Name
 	values["spec.remoteHostCluster"] = "unset"
 	if spec.RemoteHostCluster.IsSet() {
 		values["spec.remoteHostCluster"] = "set"

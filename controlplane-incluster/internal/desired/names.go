@@ -4,6 +4,7 @@
 package desired
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -63,10 +64,12 @@ type Names struct {
 	Namespace string
 	// Cluster is the name of the Cluster.
 	Cluster string
+	// APIService is spec.service.name.
+	APIService string
 }
 
 // Service is the name of the Service in front of the API servers.
-func (n Names) Service() string { return n.name(RoleAPI, contract.NameLimit) }
+func (n Names) Service() string { return cmp.Or(n.APIService, n.name(RoleAPI, contract.NameLimit)) }
 
 // ServiceHosts returns the DNS names of the API Service in the management cluster.
 func (n Names) ServiceHosts() []string {

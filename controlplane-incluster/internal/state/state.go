@@ -189,7 +189,9 @@ func (p Probe) Conflict() bool { return p.Message == workload.OtherControlPlane 
 
 // Names returns the names of the child objects. It requires a Cluster.
 func (s *State) Names() desired.Names {
-	return desired.Names{Namespace: s.ControlPlane.Namespace, Cluster: s.Cluster.Name}
+	return desired.Names{
+		Namespace: s.ControlPlane.Namespace, Cluster: s.Cluster.Name, APIService: s.ControlPlane.Spec.Service.Name,
+	}
 }
 
 // ClusterKey returns the namespace and name of the Cluster.

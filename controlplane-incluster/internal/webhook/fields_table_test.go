@@ -144,6 +144,9 @@ var fieldCases = map[string]fieldCase{
 	"monitoring.prometheusImage": {spec: "monitoring: {prometheusImage: @}", invalid: "[]"},
 	"monitoring.proxyImage":      {spec: "monitoring: {proxyImage: @}", invalid: "[]"},
 
+	"service.name": {
+		spec: "service: {name: @}", invalid: "a.b", first: "immutable", second: "immutable", objects: "Service k0s.yaml",
+	},
 	"service.type": {
 		spec: "service: {type: @}", invalid: "Ingress", first: "LoadBalancer", second: "NodePort",
 		shown: `"type":"@"`, objects: "Service",

@@ -145,6 +145,7 @@ func admit(t *testing.T, patch string) (controlplanev1.K0smotronControlPlaneSpec
 // updated with server-side apply. The other objects have immutable fields, and are created in a dry run.
 func generate(t *testing.T, names desired.Names, spec controlplanev1.K0smotronControlPlaneSpec) map[string]string {
 	t.Helper()
+	names.APIService = spec.Service.Name
 	provider, applier := desired.Provider{Image: "manager"}, apply.New(env.Client, "test")
 	contents := desired.Contents{}
 	for _, reference := range desired.References(spec.ControlPlaneSettings) {

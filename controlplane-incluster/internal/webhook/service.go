@@ -48,3 +48,11 @@ func nodePortWarning(service controlplanev1.ServiceSpec) []string {
 	}
 	return nil
 }
+
+func validateServiceName(names desired.Names, name string) field.ErrorList {
+	if !slices.Contains([]string{names.Peers(), names.EtcdService(), names.EtcdPeers()}, name) {
+		return nil
+	}
+	return field.ErrorList{field.Invalid(specPath("service").Child("name"), name,
+		"the control plane has another Service with this name; choose a different name")}
+}

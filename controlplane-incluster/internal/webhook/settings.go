@@ -76,6 +76,7 @@ func (c ControlPlane) checkSettings(
 	names := desired.Names{
 		Namespace: controlPlane.Namespace, Cluster: cmp.Or(controlPlane.Labels[clusterv1.ClusterNameLabel], cluster),
 	}
+	errs = append(errs, validateServiceName(names, spec.Service.Name)...)
 	draft, err := desired.NewDraft(names, spec)
 	if err == nil && !c.AllowUnsafePatches {
 		err = draft.CheckRestrictions()

@@ -31,6 +31,7 @@ var wrongValues = []wrongValue{
 	{"k0sBuild", `99, "version": "v1.36.3+k0s", "image": null`, "ImagePullBackOff"},
 	{"image", `"ghcr.io/k0sproject/k0s:v1.36.3-k0s.99"`, "ImagePullBackOff"},
 	{"service", `{"type": "NodePort"}`, "service.type can only change while externalAddress is set"},
+	{"service", `{"name": "other"}`, "service.name is immutable"},
 	{"service", `{"apiPort": 7443}`, "service.apiPort can only change while externalAddress is set"},
 	{"isolation", `{"mode": "Strict", "allowedEgress": [{"cidr": "192.0.2.1"}]}`, "spec.isolation.allowedEgress[0].cidr"},
 	{"ingress", `{"apiHost": "a.example", "konnectivityHost": "b.example"}`, "spec.ingress"},

@@ -2404,6 +2404,15 @@ spec:
                     maxLength: 317
                     minLength: 1
                     type: string
+                  name:
+                    description: |-
+                      name is the name of the Service. Defaults to the Cluster's name with the suffix -api. An existing Service is adopted,
+                      and keeps its address, if it has no controller and has the labels cluster.x-k8s.io/cluster-name and
+                      k0smotron.io/role=api. Immutable.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                    type: string
                   type:
                     description: |-
                       type is the type of the Service. Defaults to ClusterIP, which is reachable only from the management cluster's network.
@@ -2964,6 +2973,12 @@ spec:
                 && has(self.service.loadBalancerClass) ? self.service.loadBalancerClass
                 : "") == (has(oldSelf.service) && has(oldSelf.service.loadBalancerClass)
                 ? oldSelf.service.loadBalancerClass : "")'
+            - fieldPath: .service
+              message: service.name is immutable because another Service would have
+                another address; keep the current value in your manifest
+              rule: '(has(self.service) && has(self.service.name) ? self.service.name
+                : "") == (has(oldSelf.service) && has(oldSelf.service.name) ? oldSelf.service.name
+                : "")'
             - fieldPath: .backup
               message: backup requires storage.type etcd; back up an external datastore
                 with its own tools

@@ -46,6 +46,7 @@ WithoutRestart:
     - version: v1.35.7
     - controlPlaneEndpoint: {host: a, port: 443}
     - service: {loadBalancerClass: a}
+    - service: {name: a}
     - storage: {type: kine, kine: {dataSourceSecretName: datastore-a}}
     - storage: {etcd: {persistence: {storageClass: a}}}
   - preview: [*none, "a rollout is scheduled for 2099-01-01T00:00:00Z"]
