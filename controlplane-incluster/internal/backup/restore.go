@@ -16,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/backup/steps"
+	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -133,6 +134,9 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 	if r.Target == nil {
 		claim := r.newClaim(s, spec)
 		claim.Annotations = state.Volume{Snapshot: r.From.Snapshot}.Annotations(state.VolumeRestoring)
+		if s.Initialized() && s.Rollback().Phase == "" { // If the claim disappeared, its StatefulSet would create an empty one.
+			claim.Finalizers = []string{contract.DataFinalizer}
+		}
 		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: claim, Unowned: true})
 		return
 	}

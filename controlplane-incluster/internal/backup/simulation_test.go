@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
 // secondActor is a user or tool that acts while the manager is down.
@@ -39,9 +41,7 @@ func secondActors() []secondActor {
 		{"RecreateRequest", true, func(s *simulator) { s.Backup.RestoreRequests[0].UID = s.newUID() }},
 		{"DeleteNewVolume", true, func(s *simulator) {
 			for _, m := range s.MembersWhere(func(m *state.Member) bool { return m.Volume.State == state.VolumeRestoring }) {
-				if !m.Volume.Protected {
-					m.Volume = state.Volume{}
-				}
+				m.Volume.Claim.DeletionTimestamp = new(metav1.NewTime(s.Now))
 			}
 		}},
 		{"Hibernate", true, func(s *simulator) {
@@ -69,7 +69,7 @@ type restoreCase struct {
 }
 
 // The manager exits after each write of a restore in turn, and each second actor acts before it starts again.
-// With -short, the actors take turns instead.
+// Without EXHAUSTIVE=1, the actors take turns instead.
 func TestSimulation_InterruptsEveryWrite(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []restoreCase{{"Rollback", "", 3, false}, {"Downgrade", oldVersion, 1, false}, {"Outage", "", 1, true}} {
@@ -77,12 +77,12 @@ func TestSimulation_InterruptsEveryWrite(t *testing.T) {
 			t.Run(tc.name+"/"+actor.name, func(t *testing.T) {
 				t.Parallel()
 				writes, stride := 1, 1
-				if testing.Short() {
+				if !exhaustive.Enabled() {
 					writes, stride = 1+i, len(secondActors())
 				}
 				for more := true; more; writes += stride {
 					more = false
-					t.Run(fmt.Sprint(writes), func(t *testing.T) { more = tc.interrupt(t, writes, actor) })
+					t.Run(fmt.Sprint(writes), func(t *testing.T) { more = tc.interrupt(t, writes, actor) && !testing.Short() })
 				}
 			})
 		}

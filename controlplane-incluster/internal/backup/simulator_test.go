@@ -205,6 +205,9 @@ func finishedPod(job *batchv1.Job, code int32, message string) corev1.Pod {
 
 // runPod starts or stops the pod of a member. A pod that terminates keeps running for one more round.
 func (s *simulator) runPod(m *state.Member) {
+	if m.Volume.Deleting && !m.Volume.Protected {
+		m.Volume = state.Volume{}
+	}
 	required := m.StatefulSet != nil && *m.StatefulSet.Spec.Replicas > 0
 	switch {
 	case m.Pod != nil && m.Pod.DeletionTimestamp != nil:

@@ -19,6 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/schedule"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -42,12 +43,14 @@ func TestFormats(t *testing.T) {
 		Problem:   "b",
 	}
 	run.Label = snapshots.Label{Minor: 35, Purpose: snapshots.BeforeUpgrade}
+	run.Revision = "revision"
 	entry.Label, entry.Finished = run.Label, now
 	daily := schedule.New("@daily", types.NamespacedName{Namespace: "zoo", Name: "tiger"}, testenv.Now)
 	daily.RecordFailure(testenv.Now)
 	testenv.GoldenRecord(t, catalog.Format(), catalog.Catalog{
 		Destination: destination, Entries: []catalog.Entry{entry}, Run: run, Runs: 2, Aborted: run, Waiting: "cause",
 		Check: catalog.Check{Fingerprint: "a", Confirmed: true, Time: now, Problem: "b"}, Schedule: daily,
+		Database: catalog.Database{Usage: etcddb.Usage{File: 2, InUse: 1, Quota: 3}, Run: "1"},
 	})
 	testenv.GoldenRecord(t, catalog.ResultsFormat(), catalog.Results{Backup: entry, Restores: catalog.Restores{
 		{
