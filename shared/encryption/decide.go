@@ -100,9 +100,8 @@ func Decide(in Input, random io.Reader) (Decision, error) {
 	if d.Problem = d.problem(); d.Problem != "" {
 		return d, nil
 	}
-	// The user has supplied the keys after all copies were lost. New API servers must not write plain text.
-	if _, hasSpare := in.Spare[RotationFormat().Key]; !hasSpare && stored.ID == "" && len(stored.Keys) > 0 {
-		d.WriteKey = d.newestReadable()
+	if d.writeKeyIsWrong(stored) {
+		d.Rotation = Rotation{WriteKey: d.newestReadable()}
 	}
 	if err := d.advance(random); err != nil {
 		return Decision{}, err
@@ -154,6 +153,16 @@ func (d *Decision) advance(random io.Reader) error {
 		d.ID = hex.EncodeToString(id)
 	}
 	return nil
+}
+
+// writeKeyIsWrong detects two results of losing the management cluster. The user has supplied keys without a [Rotation],
+// or a key was selected for a cluster that seemed new, and its API servers have since reappeared.
+func (d Decision) writeKeyIsWrong(stored Keyring) bool {
+	if _, hasSpare := d.in.Spare[RotationFormat().Key]; !hasSpare && stored.ID == "" && len(stored.Keys) > 0 {
+		return true
+	}
+	writers := d.servers(func(s Server) bool { return s.WriteKey == d.WriteKey })
+	return d.WriteKey != "" && len(writers) == 0 && len(d.cannotRead(d.WriteKey)) > 0
 }
 
 // newestReadable returns the newest key that no API server is known to lack, or "".

@@ -79,6 +79,9 @@ func TestDecide(t *testing.T) {
 			rotated, func(in *input) { in.Secret.DeletionTimestamp, in.Spare = &now, ring(one, one).Spare() },
 			keep, 2, 2, "Encrypted",
 		},
+		"old server reappears": {
+			rotated, func(in *input) { in.Servers[0].Setup = ring(one, one).Setup() }, update, 2, 1, "DistributingKey",
+		},
 		"restored": {
 			rotated, func(in *input) { *in = input{Generation: 2, Restored: ring(one, one).Keys} },
 			create, 2, 2, "RewritingSecrets",

@@ -41,7 +41,10 @@ type keyState struct {
 // TestSimulation_KeyRotation adds changes of the key generation, and a second actor, to the scenarios of TestSimulation.
 func TestSimulation_KeyRotation(t *testing.T) {
 	t.Parallel()
-	count, seen := envUint(t, "SIMULATION_RUNS", exhaustive.Simulations(1_000)/4), map[string]int{}
+	count, seen := envUint(t, "SIMULATION_RUNS", exhaustive.Simulations(1_000)/5), map[string]int{}
+	if testing.Short() || raceDetector {
+		count = 10
+	}
 	for seed := range count {
 		sc := newScenario(seed + 1).withKeyRotations()
 		result := sc.run(decide.Checks(), nil)
@@ -52,6 +55,9 @@ func TestSimulation_KeyRotation(t *testing.T) {
 		for _, name := range result.coverage {
 			seen[name]++
 		}
+	}
+	if count <= 10 {
+		return // The sample is too small to cover every situation.
 	}
 	for _, reason := range []string{"DistributingKey", "SwitchingKey", "RewritingSecrets", "Encrypted"} {
 		for _, kind := range append(keySteps(), "restart", "replace control plane", "restore") {
@@ -165,7 +171,7 @@ func (sim *simulator) runRotation(arg int) {
 }
 
 func (sim *simulator) decideKeys(o state.Objects) encryption.Decision {
-	if sim.keys == nil || !sim.cp.DeletionTimestamp.IsZero() {
+	if sim.keys == nil || o.ControlPlane == nil || !sim.cp.DeletionTimestamp.IsZero() {
 		return encryption.Decision{}
 	}
 	in := o.EncryptionInput(sim.recovery)

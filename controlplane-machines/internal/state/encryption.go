@@ -31,10 +31,16 @@ func (o Objects) EncryptionInput(recovery *corev1.Secret) encryption.Input {
 		}
 	}
 	// After a restore of the management cluster, controllers can be running without any objects.
-	in.Incomplete = (recorded.Initialized() || len(in.Servers) > 0) && (o.Workload == nil || len(in.Servers) == 0 ||
-		slices.ContainsFunc(o.Workload.Members, func(m k0snode.EtcdMember) bool {
+	switch {
+	case len(in.Servers) == 0:
+		in.Incomplete = recorded.Initialized() || o.Workload != nil
+	case o.Workload == nil:
+		in.Incomplete = true
+	default:
+		in.Incomplete = slices.ContainsFunc(o.Workload.Members, func(m k0snode.EtcdMember) bool {
 			return m.Joined == k0snode.JoinedTrue && o.config(m.Name) == nil
-		}))
+		})
+	}
 	return in
 }
 
