@@ -14,6 +14,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/restore"
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
 // restoreRounds is the number of reconciles within which an undisturbed restore completes.
@@ -65,7 +66,7 @@ func (sim *simulator) runRounds(count int) {
 	}
 }
 
-func (sc restoreScenario) run(trace func(string)) (violation string, interrupted restore.Phase) {
+func (sc restoreScenario) start(trace func(string)) *simulator {
 	sim := newSimulator(profile{seed: 1, members: sc.members, replicas: max(1, sc.members)}, decide.Checks(), trace)
 	sim.enableRestores()
 	if sc.mode != "" {
@@ -77,6 +78,28 @@ func (sc restoreScenario) run(trace func(string)) (violation string, interrupted
 			sim.down(n)
 		}
 	}
+	return sim
+}
+
+// interruptions returns a scenario for every fault in every distinct state of the undisturbed restore.
+func (sc restoreScenario) interruptions() (all []restoreScenario) {
+	sim, changes := sc.start(nil), never
+	for ; sc.round < restoreRounds && (sim.restores.started == 0 || sim.restores.record().Current.Phase != ""); sc.round++ {
+		if changes != sim.changes {
+			for i, fault := range slices.Sorted(maps.Keys(restoreFaults())) {
+				alone, afterCrash := sc, sc
+				alone.faults, afterCrash.faults = []string{fault}, []string{fmt.Sprint("crash before write ", 1+i%5), fault}
+				all = append(all, alone, afterCrash)
+			}
+		}
+		changes = sim.changes
+		sim.runRounds(1)
+	}
+	return all
+}
+
+func (sc restoreScenario) run(trace func(string)) (violation string, interrupted restore.Phase) {
+	sim := sc.start(trace)
 	sim.runRounds(sc.round)
 	interrupted = sim.restores.record().Current.Phase
 	for _, fault := range sc.faults {
@@ -125,29 +148,27 @@ func (sim *simulator) replayRestores() {
 }
 
 // TestSimulation_InterruptedRestores injects every fault before every reconcile of a restore, alone and after a crash.
+// Without EXHAUSTIVE=1, it runs a sample.
 func TestSimulation_InterruptedRestores(t *testing.T) {
 	t.Parallel()
-	var all []restoreScenario
-	for round := range restoreRounds {
-		for i, fault := range slices.Sorted(maps.Keys(restoreFaults())) {
-			for _, faults := range [][]string{{fault}, {fmt.Sprint("crash before write ", 1+(round+i)%5), fault}} {
-				all = append(all,
-					restoreScenario{controlplanev1.RestoreModeRollback, 3, round, faults},
-					restoreScenario{controlplanev1.RestoreModeRollback, 1, round, faults},
-					restoreScenario{controlplanev1.RestoreModeControllersLost, 3, round, faults},
-					restoreScenario{"", 0, round, faults})
-			}
-		}
-	}
-	phases, stride := map[restore.Phase]int{}, 1
+	all := slices.Concat(
+		restoreScenario{mode: controlplanev1.RestoreModeRollback, members: 3}.interruptions(),
+		restoreScenario{mode: controlplanev1.RestoreModeRollback, members: 1}.interruptions(),
+		restoreScenario{mode: controlplanev1.RestoreModeControllersLost, members: 3}.interruptions(),
+		restoreScenario{}.interruptions())
+	phases, stride := map[restore.Phase]int{}, 7
 	if testing.Short() || raceDetector {
-		stride = 37
+		stride = 47
+	} else if exhaustive.Enabled() {
+		stride = 1
 	}
 	for i := 0; i < len(all); i += stride {
 		violation, phase := all[i].run(nil)
 		if phases[phase]++; violation != "" {
-			all[i].run(func(line string) { t.Log(line) })
-			t.Fatalf("%+v: %s", all[i], violation)
+			if !t.Failed() {
+				all[i].run(func(line string) { t.Log(line) })
+			}
+			t.Errorf("%+v: %s", all[i], violation)
 		}
 	}
 	t.Logf("Interruptions by phase: %v", phases)
