@@ -4,7 +4,6 @@ package pod
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,7 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 	"github.com/k0smotron/k0smotron/shared/backup/etcdsnapshot"
-	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/prepare"
 	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
@@ -138,7 +137,7 @@ func (g *Guard) prepareForceNewCluster(path string) error {
 		if !g.isLearner(members) {
 			return nil // A voter replays its write-ahead log, which refers to the unmodified revisions.
 		}
-		if err := skipRevisions(tx); err != nil {
+		if err := prepare.SkipRevisions(tx, clock.RealClock{}.Now()); err != nil {
 			return err
 		}
 		// Delete the log before the transaction commits, because a retry could no longer detect a learner.
@@ -153,19 +152,6 @@ func (g *Guard) prepareForceNewCluster(path string) error {
 		}
 		return errors.Join(tx.DeleteBucket([]byte("members")), tx.DeleteBucket([]byte("members_removed")))
 	})
-}
-
-// skipRevisions bumps and compacts the revision like etcdutl, because API servers may have seen later revisions.
-func skipRevisions(tx *bbolt.Tx) error {
-	keys := tx.Bucket([]byte("key"))
-	last, _ := keys.Cursor().Last()
-	before := binary.BigEndian.Uint64(last)
-	//nolint:gosec // etcd revisions are non-negative int64 values.
-	skipped := uint64(snapshots.RevisionsToSkip(int64(before), clock.RealClock{}.Now()))
-	revision := make([]byte, 17) // The format is <main>_<sub>, 8 bytes each.
-	binary.BigEndian.PutUint64(revision, before+skipped)
-	revision[8] = '_'
-	return errors.Join(keys.Put(revision, nil), tx.Bucket([]byte("meta")).Put([]byte("scheduledCompactRev"), revision))
 }
 
 // isLearner reports whether the stored member list contains this member as a learner.

@@ -21,6 +21,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/restore"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
@@ -108,7 +109,9 @@ func effects(t *testing.T, before, after desired.Params) []string {
 		s, _ := state.Build(state.Objects{Now: now, ControlPlane: p.ControlPlane, Cluster: p.Cluster}, state.History{})
 		job, err := (&backup.Source{Params: p}).ForRuns().Job(catalog.Run{Backup: "a"})
 		require.NoError(t, err)
+		step := restore.Decide(restore.Input{Params: p, State: &s, Record: restore.Record{UID: "secret"}})
 		return map[string][]any{
+			"Restore":       {step.Record.Current},
 			"Jobs":          {job},
 			"NewMachines":   {config, desired.Machine(p, desired.MachineOptions{}, "").Spec.InfrastructureRef},
 			"Encryption":    {state.Objects{ControlPlane: p.ControlPlane, Cluster: p.Cluster}.EncryptionInput(nil)},
@@ -199,4 +202,16 @@ func TestValidateUpdate_WarnsAboutPinnedBinary(t *testing.T) {
 		require.NoError(t, err)
 		assert.Len(t, warnings, want, source)
 	}
+}
+
+func TestValidateUpdate_RejectsRestoreFromAfterInitialization(t *testing.T) {
+	t.Parallel()
+	before := controlPlane("v1.36.3", "", 1)
+	before.Status.Initialization.ControlPlaneInitialized = new(true)
+	after := before.DeepCopy()
+	after.Spec.RestoreFrom.Snapshot = "a.db"
+	_, err := webhook.ControlPlane{}.ValidateUpdate(t.Context(), before, after)
+	check(t, err, []string{"create a K0sRestore instead"})
+	_, err = webhook.ControlPlane{}.ValidateUpdate(t.Context(), after, before)
+	require.NoError(t, err)
 }

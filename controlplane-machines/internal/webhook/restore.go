@@ -65,7 +65,7 @@ func validateRestoreFrom(before, after *controlplanev1.K0sControlPlane) field.Er
 	case !k0sconfig.ManagesEtcd(document):
 		return field.ErrorList{field.Invalid(path, from.Snapshot,
 			"requires managed etcd; restore kine or an external etcd with its own tools")}
-	case before != nil && !hasNeverRun(before) && before.Spec.RestoreFrom.Snapshot != from.Snapshot:
+	case before != nil && before.Initialized() && before.Spec.RestoreFrom.Snapshot != from.Snapshot:
 		return field.ErrorList{field.Invalid(path, from.Snapshot, "applies only to a new cluster; create a K0sRestore instead")}
 	}
 	return nil

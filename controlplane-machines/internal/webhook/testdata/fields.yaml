@@ -21,6 +21,13 @@ backup:
   - {bucket: {url: "s3://a", secretName: a}, keep: 3}
   - {bucket: {url: "s3://a", secretName: a}, keep: 3, serviceAccount: a}
   invalid: [{claimName: a}, {bucket: {url: "s3://a", secretName: a}, schedule: daily}]
+restoreFrom:
+  effects: [Restore]
+  valid:
+  - {bucket: {url: "s3://a", secretName: a}, snapshot: a.db}
+  - {bucket: {url: "s3://a", secretName: a}, snapshot: a.db, newerSnapshots: Ignore}
+  - {bucket: {url: "s3://a", secretName: a}, snapshot: b.db, serviceAccount: a}
+  invalid: [{claimName: a, snapshot: a.db}, {bucket: {url: "s3://a", secretName: a}, snapshot: ../a.db}]
 jobs:
   effects: [Jobs]
   valid:
