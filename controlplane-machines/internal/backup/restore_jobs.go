@@ -48,7 +48,7 @@ func (s *Source) StageJob(op restore.Operation) *batchv1.Job {
 	return job
 }
 
-// UnstageJob returns the Job that deletes the copy. Its result is not awaited, and Kubernetes deletes it.
+// UnstageJob returns the Job that deletes the copy. The restore does not wait for it.
 func (s *Source) UnstageJob(op restore.Operation) *batchv1.Job {
 	return s.Job(runs.RestoreRole, op.Machine+"/"+staged.CommandUnstage, steps.CheckTimeout, &corev1.PodSpec{
 		ServiceAccountName: op.From.ServiceAccount, Volumes: steps.Volumes(op.From.SnapshotLocation),

@@ -151,11 +151,21 @@ func (sim *simulator) replayRestores() {
 // Without EXHAUSTIVE=1, it runs a sample.
 func TestSimulation_InterruptedRestores(t *testing.T) {
 	t.Parallel()
-	all := slices.Concat(
-		restoreScenario{mode: controlplanev1.RestoreModeRollback, members: 3}.interruptions(),
-		restoreScenario{mode: controlplanev1.RestoreModeRollback, members: 1}.interruptions(),
-		restoreScenario{mode: controlplanev1.RestoreModeControllersLost, members: 3}.interruptions(),
-		restoreScenario{}.interruptions())
+	for name, base := range map[string]restoreScenario{
+		"Rollback":        {mode: controlplanev1.RestoreModeRollback, members: 3},
+		"OneController":   {mode: controlplanev1.RestoreModeRollback, members: 1},
+		"ControllersLost": {mode: controlplanev1.RestoreModeControllersLost, members: 3},
+		"RestoreFrom":     {},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runRestores(t, base.interruptions())
+		})
+	}
+}
+
+func runRestores(t *testing.T, all []restoreScenario) {
+	t.Helper()
 	phases, stride := map[restore.Phase]int{}, 7
 	if testing.Short() || raceDetector {
 		stride = 47
@@ -172,5 +182,7 @@ func TestSimulation_InterruptedRestores(t *testing.T) {
 		}
 	}
 	t.Logf("Interruptions by phase: %v", phases)
-	assert.Len(t, phases, 7, "every phase must be interrupted")
+	assert.Subset(t, slices.Collect(maps.Keys(phases)),
+		[]restore.Phase{restore.Checking, restore.Fencing, restore.Creating, restore.Starting, restore.CleaningUp})
+	assert.Equal(t, all[0].mode == controlplanev1.RestoreModeRollback, phases[restore.BackingUp] > 0)
 }

@@ -117,7 +117,20 @@ func Decide(in Input) Step {
 	case in.startsFromSnapshot():
 		return in.startNewCluster()
 	}
-	return Step{}
+	return in.deleteAbandoned()
+}
+
+// deleteAbandoned deletes a Machine that can no longer receive bootstrap data, because its restore has ended.
+func (in Input) deleteAbandoned() Step {
+	name := cmp.Or(in.names(func(m *state.Machine) bool {
+		return m.Role == state.Restoring && !m.Bootstrap.Written && !m.WasMember && !m.IsDeleting()
+	})...)
+	if name == "" {
+		return Step{}
+	}
+	return execute(decide.Action{
+		Kind: decide.Delete, Machine: name, Message: "Deleting Machine " + name + ", whose restore ended before it could start",
+	})
 }
 
 func (in Input) advance() Step {

@@ -70,7 +70,9 @@ func (in Input) confirmedRequest() *controlplanev1.K0sRestore {
 // skipCause explains why a request cannot run even if it is confirmed, or returns "".
 func (in Input) skipCause(object *controlplanev1.K0sRestore) string {
 	switch created, err := object.CreationTimestamp, in.request(object).CheckVersion(); {
-	case !in.State.HasClusterUID:
+	// The controller from spec.restoreFrom can fail after it has started, but before the cluster UID is recorded.
+	case !in.State.HasClusterUID &&
+		(!in.State.MayBeInitialized() || object.Spec.Snapshot != in.ControlPlane.Spec.RestoreFrom.Snapshot):
 		return "the cluster is not initialized; a new cluster is restored with spec.restoreFrom"
 	case in.ControlPlane.Spec.Backup.Bucket.URL == "" || !in.State.Etcd.Managed:
 		return "spec.backup of the control plane does not specify the bucket with the snapshot"
