@@ -268,6 +268,10 @@ func (e *executor) changeMember(ctx context.Context, change plan.MemberChange) e
 	if e.changed = err == nil; !e.changed && !errors.Is(err, etcdclient.ErrNotReady) {
 		e.plan.EtcdStep.Message += "; " + conditions.Stable(err.Error())
 	}
+	if errors.Is(err, etcdclient.ErrUnconfirmed) {
+		e.Events.Warning(ctx, e.controlPlane, plan.EtcdChangeUnconfirmed,
+			fmt.Sprintf("The request %s for member %s may have taken effect: %v", change.Kind, change.PeerURL, err))
+	}
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -133,4 +134,18 @@ func TestEvents_Restore(t *testing.T) {
 		f.reconcile()
 	}
 	expect("JobCreated: .*tiger/1.db", "SnapshotRestored: .*tiger/1.db", "Scaled: .*tiger-etcd-1 to 1")
+}
+
+func TestEvents_UnconfirmedMembershipChange(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t).available()
+	members := f.members()
+	f.runMembers(members)
+	f.recordEvents()
+	members.changeErr = etcdclient.ErrUnconfirmed
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Storage.Etcd.Replicas = new(int32(3)) })
+	f.reconcile()
+	recorded := strings.Join(testenv.Events(t, env.Client, f.controlPlane), "\n")
+	assert.Regexp(t, "EtcdChangeUnconfirmed: .*Add for member .*tiger-etcd-1", recorded)
+	assert.NotContains(t, recorded, "EtcdMemberAdded")
 }

@@ -54,6 +54,9 @@ type Access struct {
 // ErrNotReady means that a request should be retried, for example because a learner has not caught up.
 var ErrNotReady = errors.New("etcd is not ready for this request")
 
+// ErrUnconfirmed means that a membership change was sent and may have taken effect, for example after a timeout.
+var ErrUnconfirmed = errors.New("etcd did not confirm the membership change")
+
 // Client issues a new client certificate for each call.
 type Client struct {
 	Issuer pki.Issuer
@@ -105,7 +108,7 @@ func (c Client) Change(
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("changing etcd members: %w", err)
+		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	}
 	return nil
 }

@@ -24,6 +24,7 @@ const (
 
 	EtcdMemberAdded           = "EtcdMemberAdded"
 	EtcdMemberPromoted        = "EtcdMemberPromoted"
+	EtcdChangeUnconfirmed     = "EtcdChangeUnconfirmed"
 	EtcdMemberRemoved         = "EtcdMemberRemoved"
 	EtcdMemberRestarted       = "EtcdMemberRestarted"
 	EtcdLeadershipTransferred = "EtcdLeadershipTransferred"
