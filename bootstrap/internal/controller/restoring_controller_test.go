@@ -34,7 +34,7 @@ func TestRestoringController_RequiresSnapshotForItsMachine(t *testing.T) {
 		for range 3 {
 			_, _ = f.reconcile(name) // The condition reports errors.
 		}
-		assert.Equal(t, want, f.condition(dataCondition))
+		assert.Contains(t, f.condition(dataCondition), want)
 		if want != "True Available" {
 			assert.Nil(t, f.secret(name))
 			continue

@@ -109,7 +109,7 @@ func effects(t *testing.T, before, after desired.Params) []string {
 		s, _ := state.Build(state.Objects{Now: now, ControlPlane: p.ControlPlane, Cluster: p.Cluster}, state.History{})
 		job, err := (&backup.Source{Params: p}).ForRuns().Job(catalog.Run{Backup: "a"})
 		require.NoError(t, err)
-		step := restore.Decide(restore.Input{Params: p, State: &s, Record: restore.Record{UID: "secret"}})
+		step := restore.Decide(restore.Input{Params: p, State: &state.State{}, Record: restore.Record{UID: "secret"}})
 		return map[string][]any{
 			"Restore":       {step.Record.Current},
 			"Jobs":          {job},

@@ -96,6 +96,34 @@ spec:
       keep_firing_for: 2m
       labels:
         severity: warning
+    - alert: K0smotronEtcdMajorityOnOneNode
+      annotations:
+        runbook_url: https://k0smotron.github.io/k0smotron/monitoring/runbooks/#k0smotronetcdmajorityononenode
+        summary: Cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.cluster_name }} has a
+          majority of its etcd members on one node.
+      expr: |-
+        max by (namespace, cluster_name) (
+          k0smotron_controlplane_condition{job="k0smotron-controlplane-incluster", type="EtcdClusterHealthy", reason="MajorityOnOneNode"}
+        )
+        unless on (namespace, cluster_name) k0smotron_controlplane_state{state!~"Active|Provisioning"}
+      for: 30m
+      keep_firing_for: 2m
+      labels:
+        severity: warning
+    - alert: K0smotronEtcdMajorityInOneZone
+      annotations:
+        runbook_url: https://k0smotron.github.io/k0smotron/monitoring/runbooks/#k0smotronetcdmajorityinonezone
+        summary: Cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.cluster_name }} has a
+          majority of its etcd members in one zone.
+      expr: |-
+        max by (namespace, cluster_name) (
+          k0smotron_controlplane_condition{job="k0smotron-controlplane-incluster", type="EtcdClusterHealthy", reason="MajorityInOneZone"}
+        )
+        unless on (namespace, cluster_name) k0smotron_controlplane_state{state!~"Active|Provisioning"}
+      for: 30m
+      keep_firing_for: 2m
+      labels:
+        severity: warning
     - alert: K0smotronDatabaseNearlyFull
       annotations:
         runbook_url: https://k0smotron.github.io/k0smotron/monitoring/runbooks/#k0smotrondatabasenearlyfull
@@ -126,34 +154,6 @@ spec:
       keep_firing_for: 2m
       labels:
         severity: critical
-    - alert: K0smotronEtcdMajorityOnOneNode
-      annotations:
-        runbook_url: https://k0smotron.github.io/k0smotron/monitoring/runbooks/#k0smotronetcdmajorityononenode
-        summary: Cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.cluster_name }} has a
-          majority of its etcd members on one node.
-      expr: |-
-        max by (namespace, cluster_name) (
-          k0smotron_controlplane_condition{job="k0smotron-controlplane-incluster", type="EtcdClusterHealthy", reason="MajorityOnOneNode"}
-        )
-        unless on (namespace, cluster_name) k0smotron_controlplane_state{state!~"Active|Provisioning"}
-      for: 30m
-      keep_firing_for: 2m
-      labels:
-        severity: warning
-    - alert: K0smotronEtcdMajorityInOneZone
-      annotations:
-        runbook_url: https://k0smotron.github.io/k0smotron/monitoring/runbooks/#k0smotronetcdmajorityinonezone
-        summary: Cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.cluster_name }} has a
-          majority of its etcd members in one zone.
-      expr: |-
-        max by (namespace, cluster_name) (
-          k0smotron_controlplane_condition{job="k0smotron-controlplane-incluster", type="EtcdClusterHealthy", reason="MajorityInOneZone"}
-        )
-        unless on (namespace, cluster_name) k0smotron_controlplane_state{state!~"Active|Provisioning"}
-      for: 30m
-      keep_firing_for: 2m
-      labels:
-        severity: warning
     - alert: K0smotronBackupFailing
       annotations:
         runbook_url: https://k0smotron.github.io/k0smotron/monitoring/runbooks/#k0smotronbackupfailing

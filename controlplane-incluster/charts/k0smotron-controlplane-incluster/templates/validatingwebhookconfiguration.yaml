@@ -58,3 +58,22 @@ webhooks:
     resources:
     - k0smotroncontrolplanetemplates
   sideEffects: None
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: k0smotron-controlplane-incluster-webhook-service
+      namespace: {{ .Values.namespace | quote }}
+      path: /validate-controlplane-cluster-x-k8s-io-v1beta2-k0smotronrestore
+  failurePolicy: Ignore
+  name: validate.k0smotronrestore.controlplane.cluster.x-k8s.io
+  rules:
+  - apiGroups:
+    - controlplane.cluster.x-k8s.io
+    apiVersions:
+    - v1beta2
+    operations:
+    - CREATE
+    resources:
+    - k0smotronrestores
+  sideEffects: None

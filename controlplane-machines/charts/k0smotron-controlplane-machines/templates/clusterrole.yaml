@@ -12,6 +12,7 @@ rules:
   - ""
   resources:
   - configmaps
+  - pods/log
   verbs:
   - get
 - apiGroups:
@@ -20,6 +21,15 @@ rules:
   - events
   verbs:
   - create
+  - list
+- apiGroups:
+  - ""
+  resources:
+  - pods
+  verbs:
+  - get
+  - list
+  - watch
 - apiGroups:
   - ""
   resources:
@@ -50,6 +60,14 @@ rules:
   - subjectaccessreviews
   verbs:
   - create
+- apiGroups:
+  - batch
+  resources:
+  - jobs
+  verbs:
+  - create
+  - delete
+  - get
 - apiGroups:
   - bootstrap.cluster.x-k8s.io
   resources:
@@ -102,7 +120,27 @@ rules:
 - apiGroups:
   - controlplane.cluster.x-k8s.io
   resources:
+  - k0sbackups
+  verbs:
+  - create
+  - delete
+  - get
+  - list
+  - patch
+  - watch
+- apiGroups:
+  - controlplane.cluster.x-k8s.io
+  resources:
+  - k0sbackups/status
+  - k0scontrolplanes/status
+  - k0srestores/status
+  verbs:
+  - patch
+- apiGroups:
+  - controlplane.cluster.x-k8s.io
+  resources:
   - k0scontrolplanes
+  - k0srestores
   verbs:
   - get
   - list
@@ -114,12 +152,6 @@ rules:
   - k0scontrolplanes/finalizers
   verbs:
   - update
-- apiGroups:
-  - controlplane.cluster.x-k8s.io
-  resources:
-  - k0scontrolplanes/status
-  verbs:
-  - patch
 - apiGroups:
   - infrastructure.cluster.x-k8s.io
   resources:

@@ -94,4 +94,48 @@ spec:
       keep_firing_for: 2m
       labels:
         severity: warning
+    - alert: K0smotronDatabaseNearlyFull
+      annotations:
+        runbook_url: https://k0smotron.github.io/k0smotron/monitoring/runbooks/#k0smotrondatabasenearlyfull
+        summary: Cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.cluster_name }} uses more
+          than 80% of its etcd database quota.
+      expr: |-
+        max by (namespace, cluster_name) (
+          100 * k0smotron_controlplane_etcd_database_used_bytes{job="k0smotron-controlplane-machines"}
+          / k0smotron_controlplane_etcd_database_quota_bytes{job="k0smotron-controlplane-machines"} > 80
+        )
+        unless on (namespace, cluster_name) k0smotron_controlplane_state{state!~"Active|Provisioning"}
+      for: 5m
+      keep_firing_for: 2m
+      labels:
+        severity: warning
+    - alert: K0smotronDatabaseNearlyFull
+      annotations:
+        runbook_url: https://k0smotron.github.io/k0smotron/monitoring/runbooks/#k0smotrondatabasenearlyfull
+        summary: Cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.cluster_name }} uses more
+          than 95% of its etcd database quota.
+      expr: |-
+        max by (namespace, cluster_name) (
+          100 * k0smotron_controlplane_etcd_database_used_bytes{job="k0smotron-controlplane-machines"}
+          / k0smotron_controlplane_etcd_database_quota_bytes{job="k0smotron-controlplane-machines"} > 95
+        )
+        unless on (namespace, cluster_name) k0smotron_controlplane_state{state!~"Active|Provisioning"}
+      for: 5m
+      keep_firing_for: 2m
+      labels:
+        severity: critical
+    - alert: K0smotronBackupFailing
+      annotations:
+        runbook_url: https://k0smotron.github.io/k0smotron/monitoring/runbooks/#k0smotronbackupfailing
+        summary: Cluster {{ "{{" }} $labels.namespace }}/{{ "{{" }} $labels.cluster_name }} has an
+          overdue, missing or unverified backup.
+      expr: |-
+        max by (namespace, cluster_name) (
+          k0smotron_controlplane_condition{job="k0smotron-controlplane-machines", type="BackedUp", status!="True"}
+        )
+        unless on (namespace, cluster_name) k0smotron_controlplane_state{state!~"Active|Provisioning"}
+      for: 30m
+      keep_firing_for: 2m
+      labels:
+        severity: warning
 {{- end }}

@@ -79,3 +79,22 @@ webhooks:
     resources:
     - k0scontrolplanetemplates
   sideEffects: None
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: k0smotron-controlplane-machines-webhook-service
+      namespace: {{ .Values.namespace | quote }}
+      path: /validate-controlplane-cluster-x-k8s-io-v1beta2-k0srestore
+  failurePolicy: Ignore
+  name: validate.k0srestore.controlplane.cluster.x-k8s.io
+  rules:
+  - apiGroups:
+    - controlplane.cluster.x-k8s.io
+    apiVersions:
+    - v1beta2
+    operations:
+    - CREATE
+    resources:
+    - k0srestores
+  sideEffects: None

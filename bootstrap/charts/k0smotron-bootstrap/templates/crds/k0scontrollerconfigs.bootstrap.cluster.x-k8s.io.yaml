@@ -1007,6 +1007,35 @@ spec:
                       rule: self.all(k, k.startsWith('clusterctl.cluster.x-k8s.io/')
                         || !k.matches('^([^/]*[.])?(cluster[.]x-k8s[.]io|k0smotron[.]io)/'))
                 type: object
+              secretsEncryption:
+                description: secretsEncryption configures the API server with keys
+                  from the Secret <cluster>-k0s-encryption. K0sControlPlane sets it.
+                properties:
+                  keys:
+                    description: keys are the names of the keys that the API server
+                      can read.
+                    items:
+                      maxLength: 32
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  writeKey:
+                    description: writeKey is the key with which the API server writes.
+                      Defaults to writing plain text.
+                    maxLength: 32
+                    minLength: 1
+                    type: string
+                required:
+                - keys
+                type: object
+                x-kubernetes-validations:
+                - message: secretsEncryption is immutable; replace the Machine instead
+                  rule: self == oldSelf
+                - message: writeKey must be one of keys
+                  rule: '!has(self.writeKey) || self.writeKey in self.keys'
               tunneling:
                 description: tunneling is not supported and must not be set. Controllers
                   must be able to reach each other directly.

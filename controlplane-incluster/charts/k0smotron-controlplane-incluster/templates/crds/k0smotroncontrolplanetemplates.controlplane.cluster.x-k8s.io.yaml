@@ -1078,18 +1078,25 @@ spec:
                             maximum: 1000
                             minimum: 0
                             type: integer
+                          keySecretName:
+                            description: |-
+                              keySecretName is the name of a Secret whose encryption-key entry contains the output of age-keygen. With
+                              secretsEncryption, that key protects the cluster's keys in the snapshots on claimName. Keep a copy of it elsewhere.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
                           schedule:
                             description: |-
                               schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
-                              taken only when requested with a K0smotronBackup. Each cluster adds a fixed offset of less than an hour and less
+                              taken only when requested with a backup object. Each cluster adds a fixed offset of less than an hour and less
                               than the interval; see status.backup.nextScheduleTime.
                             maxLength: 128
                             minLength: 1
                             type: string
                           serviceAccount:
                             description: |-
-                              serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. These
-                              pods never use spec.serviceAccount, and the two must differ. Defaults to the namespace's default ServiceAccount.
+                              serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. It must
+                              differ from spec.serviceAccount of a hosted control plane. Defaults to the namespace's default ServiceAccount.
                             maxLength: 253
                             minLength: 1
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
@@ -1098,6 +1105,23 @@ spec:
                         x-kubernetes-validations:
                         - message: backup must have exactly one of claimName and bucket
                           rule: has(self.claimName) != has(self.bucket)
+                        - message: keySecretName requires claimName; remove it, because
+                            a bucket uses the key in bucket.secretName
+                          rule: '!has(self.keySecretName) || has(self.claimName)'
+                      certificates:
+                        description: |-
+                          certificates is accepted for compatibility with k0sproject's k0smotron and has no effect. Leaf certificates are
+                          valid for one year and are renewed automatically.
+                        properties:
+                          duration:
+                            description: duration is ignored.
+                            maxLength: 64
+                            type: string
+                          renewBefore:
+                            description: renewBefore is ignored.
+                            maxLength: 64
+                            type: string
+                        type: object
                       controlPlaneFlags:
                         description: |-
                           controlPlaneFlags are additional flags for "k0s controller", each in the form --flag or --flag=value. Worker flags and
@@ -1394,12 +1418,14 @@ spec:
                             additionalProperties:
                               type: string
                             description: |-
-                              nodeSelector replaces the node selector and node affinity that backup pods inherit from the control plane. Check and
-                              restore pods only prefer these nodes, because a restore must create its volume where etcd can run.
+                              nodeSelector selects the nodes of the pods. For a hosted control plane, it replaces the inherited node selector and
+                              node affinity of backup pods. Its check and restore pods only prefer these nodes, because a restore must create its
+                              volume where etcd can run.
                             type: object
                           podMetadata:
                             description: podMetadata contains labels and annotations
-                              to add to the pods. They take precedence over spec.podMetadata.
+                              to add to the pods. They take precedence over inherited
+                              ones.
                             minProperties: 1
                             properties:
                               annotations:
@@ -1423,15 +1449,15 @@ spec:
                             type: object
                           priorityClassName:
                             description: |-
-                              priorityClassName is the PriorityClass of the pods. Only restores inherit spec.priorityClassName, so backups do not
-                              preempt serving pods.
+                              priorityClassName is the PriorityClass of the pods. Only restores inherit that of a hosted control plane, so
+                              backups do not preempt serving pods.
                             maxLength: 253
                             minLength: 1
                             type: string
                           resources:
                             description: |-
-                              resources replace individual requests and limits in each of the provider's containers. A backup pod runs three of
-                              them at a time, and the other pods one. By default, a backup pod requests 512Mi of memory plus half the database size.
+                              resources replace individual requests and limits in each of the provider's containers. A backup pod runs up to
+                              three of them at a time, and the other pods one. By default, the requests of a backup pod follow the database size.
                             properties:
                               claims:
                                 description: |-
@@ -1491,8 +1517,8 @@ spec:
                                 type: object
                             type: object
                           tolerations:
-                            description: tolerations are added to the tolerations
-                              of the control plane.
+                            description: tolerations are added to the pods, which
+                              also inherit those of a hosted control plane.
                             items:
                               description: |-
                                 The pod this Toleration is attached to tolerates any taint that matches
@@ -2145,6 +2171,11 @@ spec:
                             required:
                             - name
                             type: object
+                          syncReferencedObjects:
+                            description: |-
+                              syncReferencedObjects is accepted for compatibility with k0sproject's k0smotron and has no effect. Referenced
+                              Secrets and ConfigMaps are always copied to the host cluster.
+                            type: boolean
                         required:
                         - kubeconfigRef
                         type: object
@@ -2209,6 +2240,22 @@ spec:
                               More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/
                             type: object
                         type: object
+                      secretsEncryption:
+                        description: |-
+                          secretsEncryption encrypts Secrets at rest. Adding it or rotating the key restarts the k0s pods twice. Removing it
+                          decrypts the Secrets. It cannot be combined with the API server flag encryption-provider-config.
+                        properties:
+                          keyGeneration:
+                            description: |-
+                              keyGeneration selects the key, which the provider generates. Start with 1, and raise it to rotate the key. Lowering
+                              it has no effect.
+                            format: int32
+                            maximum: 200
+                            minimum: 1
+                            type: integer
+                        required:
+                        - keyGeneration
+                        type: object
                       service:
                         description: service configures the Service that exposes the
                           API server and konnectivity.
@@ -2241,6 +2288,15 @@ spec:
                               implementation. Requires type LoadBalancer. Immutable.
                             maxLength: 317
                             minLength: 1
+                            type: string
+                          name:
+                            description: |-
+                              name is the name of the Service. Defaults to the Cluster's name with the suffix -api. An existing Service is adopted,
+                              and keeps its address, if it has no controller and has the labels cluster.x-k8s.io/cluster-name and
+                              k0smotron.io/role=api. Immutable.
+                            maxLength: 63
+                            minLength: 1
+                            pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                             type: string
                           type:
                             description: |-
@@ -2740,6 +2796,12 @@ spec:
                         && has(self.service.loadBalancerClass) ? self.service.loadBalancerClass
                         : "") == (has(oldSelf.service) && has(oldSelf.service.loadBalancerClass)
                         ? oldSelf.service.loadBalancerClass : "")'
+                    - fieldPath: .service
+                      message: service.name is immutable because another Service would
+                        have another address; keep the current value in your manifest
+                      rule: '(has(self.service) && has(self.service.name) ? self.service.name
+                        : "") == (has(oldSelf.service) && has(oldSelf.service.name)
+                        ? oldSelf.service.name : "")'
                     - fieldPath: .backup
                       message: backup requires storage.type etcd; back up an external
                         datastore with its own tools
@@ -2756,6 +2818,11 @@ spec:
                         the data would stay behind; restore a snapshot into a new
                         Cluster instead
                       rule: has(self.remoteHostCluster) == has(oldSelf.remoteHostCluster)
+                    - fieldPath: .backup
+                      message: with secretsEncryption, backups to a volume need an
+                        age key to protect the keys that they contain; set backup.keySecretName
+                      rule: '!has(self.secretsEncryption) || !has(self.backup) ||
+                        !has(self.backup.claimName) || has(self.backup.keySecretName)'
                 type: object
             required:
             - template

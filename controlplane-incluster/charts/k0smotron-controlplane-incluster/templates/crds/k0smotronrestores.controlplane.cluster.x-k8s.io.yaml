@@ -55,8 +55,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          K0smotronRestore restores a snapshot into a hosted control plane whose etcd has failed. It applies only to the outage
-          during which it is first created, and never runs again. Deleting it cancels an unfinished restore.
+          K0smotronRestore restores a snapshot into a hosted control plane, at most once. With a confirmation, it rolls back a
+          working cluster. Otherwise it applies only to the current etcd outage. Deleting it cancels an unfinished restore.
         properties:
           apiVersion:
             description: |-
@@ -85,6 +85,13 @@ spec:
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 type: string
+              confirmation:
+                description: |-
+                  confirmation permits replacing the data of a working cluster. kubectl create --dry-run=server prints the value, which
+                  is valid once. Without it, the snapshot is restored only if etcd has failed.
+                maxLength: 64
+                minLength: 1
+                type: string
               snapshot:
                 description: snapshot is the path of the snapshot in the location
                   of spec.backup, as shown by kubectl get k0smotronbackups.
@@ -95,6 +102,13 @@ spec:
                 - message: snapshot must be a relative path without '..' or '$', for
                     example default/tiger/5f0e3c52a1/20261220T101500Z-48213.db
                   rule: '!self.startsWith(''/'') && !self.contains(''..'') && !self.contains(''$'')'
+              version:
+                description: |-
+                  version returns a working cluster to the Kubernetes minor version of the snapshot. The restore then waits until
+                  spec.version of the control plane has that minor version. Defaults to the running version.
+                maxLength: 64
+                minLength: 1
+                type: string
             required:
             - clusterName
             - snapshot
@@ -167,6 +181,12 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              undoSnapshot:
+                description: undoSnapshot is the backup that was taken before a rollback.
+                  Restoring it undoes the rollback.
+                maxLength: 1024
+                minLength: 1
+                type: string
             type: object
         required:
         - spec

@@ -107,6 +107,100 @@ spec:
           spec:
             description: spec is the desired state of the control plane.
             properties:
+              backup:
+                description: |-
+                  backup configures encrypted and verified etcd snapshots in a bucket, and enables defragmentation. It requires managed
+                  etcd and controllers that are Nodes. Changing it replaces no Machine.
+                properties:
+                  bucket:
+                    description: |-
+                      bucket is an object storage bucket that stores the snapshots in encrypted form. Several control planes can share
+                      the bucket. Mutually exclusive with claimName.
+                    properties:
+                      secretName:
+                        description: |-
+                          secretName is the name of a Secret in the same namespace. Its encryption-key entry must contain the output of
+                          age-keygen. Keep a copy of that key elsewhere, because snapshots cannot be restored without it. Entries with
+                          uppercase names, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, are passed to the cloud SDK as environment
+                          variables. All entries are also mounted as files under /credentials.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      url:
+                        description: |-
+                          url is the bucket URL: s3://name?region=eu-central-1, gs://name or azblob://container. Add the query parameter
+                          endpoint=https://... for an S3-compatible service, and prefix=directory/ to use only part of the bucket.
+                        maxLength: 1024
+                        minLength: 6
+                        type: string
+                        x-kubernetes-validations:
+                        - message: url must be s3://name, gs://name or azblob://container,
+                            with optional query parameters, for example s3://backups?region=eu-central-1&prefix=clusters/
+                          rule: self.matches('^(s3|gs|azblob)://[^/$?]+([?][^$]*)?$')
+                    required:
+                    - secretName
+                    - url
+                    type: object
+                  checkIntervalSeconds:
+                    description: checkIntervalSeconds is the interval at which a Job
+                      checks that the snapshots still exist. Defaults to 3600.
+                    format: int32
+                    maximum: 604800
+                    minimum: 60
+                    type: integer
+                  claimName:
+                    description: |-
+                      claimName is the name of an existing PersistentVolumeClaim in the same namespace that stores the snapshots. Several
+                      control planes can share the claim, and the provider never deletes it. Mutually exclusive with bucket.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  keep:
+                    description: |-
+                      keep is the number of most recent verified snapshots to retain. An old snapshot is deleted only after a newer one has been
+                      verified. Defaults to 7.
+                    format: int32
+                    maximum: 1000
+                    minimum: 1
+                    type: integer
+                  keepDays:
+                    description: |-
+                      keepDays retains the first verified snapshot of each of this many days (UTC), in addition to keep, so that many
+                      backups in a short time cannot replace the history. Days without a snapshot do not count. Defaults to 7.
+                    format: int32
+                    maximum: 1000
+                    minimum: 0
+                    type: integer
+                  keySecretName:
+                    description: |-
+                      keySecretName is the name of a Secret whose encryption-key entry contains the output of age-keygen. With
+                      secretsEncryption, that key protects the cluster's keys in the snapshots on claimName. Keep a copy of it elsewhere.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  schedule:
+                    description: |-
+                      schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
+                      taken only when requested with a backup object. Each cluster adds a fixed offset of less than an hour and less
+                      than the interval; see status.backup.nextScheduleTime.
+                    maxLength: 128
+                    minLength: 1
+                    type: string
+                  serviceAccount:
+                    description: |-
+                      serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. It must
+                      differ from spec.serviceAccount of a hosted control plane. Defaults to the namespace's default ServiceAccount.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                type: object
+                x-kubernetes-validations:
+                - message: backup must have exactly one of claimName and bucket
+                  rule: has(self.claimName) != has(self.bucket)
+                - message: keySecretName requires claimName; remove it, because a
+                    bucket uses the key in bucket.secretName
+                  rule: '!has(self.keySecretName) || has(self.claimName)'
               inPlaceUpdate:
                 description: inPlaceUpdate configures updateStrategy InPlace.
                 minProperties: 1
@@ -119,6 +213,166 @@ spec:
                     maximum: 21600
                     minimum: 30
                     type: integer
+                type: object
+              jobs:
+                allOf:
+                - minProperties: 1
+                - minProperties: 1
+                description: jobs configures the pods in the management cluster that
+                  take, check and restore snapshots.
+                properties:
+                  etcdImage:
+                    description: |-
+                      etcdImage is the image with etcd and etcdutl that verifies snapshots. Its minor version must not be older than that
+                      of the etcd in k0s. Defaults to a matching release of quay.io/coreos/etcd.
+                    maxLength: 512
+                    minLength: 1
+                    pattern: ^\S+$
+                    type: string
+                  nodeSelector:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      nodeSelector selects the nodes of the pods. For a hosted control plane, it replaces the inherited node selector and
+                      node affinity of backup pods. Its check and restore pods only prefer these nodes, because a restore must create its
+                      volume where etcd can run.
+                    type: object
+                  podMetadata:
+                    description: podMetadata contains labels and annotations to add
+                      to the pods. They take precedence over inherited ones.
+                    minProperties: 1
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: |-
+                          annotations is an unstructured key value map stored with a resource that may be
+                          set by external tools to store and retrieve arbitrary metadata. They are not
+                          queryable and should be preserved when modifying objects.
+                          More info: http://kubernetes.io/docs/user-guide/annotations
+                        type: object
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: |-
+                          labels is a map of string keys and values that can be used to organize and categorize
+                          (scope and select) objects. May match selectors of replication controllers
+                          and services.
+                          More info: http://kubernetes.io/docs/user-guide/labels
+                        type: object
+                    type: object
+                  priorityClassName:
+                    description: |-
+                      priorityClassName is the PriorityClass of the pods. Only restores inherit that of a hosted control plane, so
+                      backups do not preempt serving pods.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  resources:
+                    description: |-
+                      resources replace individual requests and limits in each of the provider's containers. A backup pod runs up to
+                      three of them at a time, and the other pods one. By default, the requests of a backup pod follow the database size.
+                    properties:
+                      claims:
+                        description: |-
+                          Claims lists the names of resources, defined in spec.resourceClaims,
+                          that are used by this container.
+
+                          This field depends on the
+                          DynamicResourceAllocation feature gate.
+
+                          This field is immutable. It can only be set for containers.
+                        items:
+                          description: ResourceClaim references one entry in PodSpec.ResourceClaims.
+                          properties:
+                            name:
+                              description: |-
+                                Name must match the name of one entry in pod.spec.resourceClaims of
+                                the Pod where this field is used. It makes that resource available
+                                inside a container.
+                              type: string
+                            request:
+                              description: |-
+                                Request is the name chosen for a request in the referenced claim.
+                                If empty, everything from the claim is made available, otherwise
+                                only the result of this request.
+                              type: string
+                          required:
+                          - name
+                          type: object
+                        type: array
+                        x-kubernetes-list-map-keys:
+                        - name
+                        x-kubernetes-list-type: map
+                      limits:
+                        additionalProperties:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                          x-kubernetes-int-or-string: true
+                        description: |-
+                          Limits describes the maximum amount of compute resources allowed.
+                          More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/
+                        type: object
+                      requests:
+                        additionalProperties:
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                          x-kubernetes-int-or-string: true
+                        description: |-
+                          Requests describes the minimum amount of compute resources required.
+                          If Requests is omitted for a container, it defaults to Limits if that is explicitly specified,
+                          otherwise to an implementation-defined value. Requests cannot exceed Limits.
+                          More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/
+                        type: object
+                    type: object
+                  tolerations:
+                    description: tolerations are added to the pods, which also inherit
+                      those of a hosted control plane.
+                    items:
+                      description: |-
+                        The pod this Toleration is attached to tolerates any taint that matches
+                        the triple <key,value,effect> using the matching operator <operator>.
+                      properties:
+                        effect:
+                          description: |-
+                            Effect indicates the taint effect to match. Empty means match all taint effects.
+                            When specified, allowed values are NoSchedule, PreferNoSchedule and NoExecute.
+                          type: string
+                        key:
+                          description: |-
+                            Key is the taint key that the toleration applies to. Empty means match all taint keys.
+                            If the key is empty, operator must be Exists; this combination means to match all values and all keys.
+                          type: string
+                        operator:
+                          description: |-
+                            Operator represents a key's relationship to the value.
+                            Valid operators are Exists, Equal, Lt, and Gt. Defaults to Equal.
+                            Exists is equivalent to wildcard for value, so that a pod can
+                            tolerate all taints of a particular category.
+                            Lt and Gt perform numeric comparisons (requires feature gate TaintTolerationComparisonOperators).
+                          type: string
+                        tolerationSeconds:
+                          description: |-
+                            TolerationSeconds represents the period of time the toleration (which must be
+                            of effect NoExecute, otherwise this field is ignored) tolerates the taint. By default,
+                            it is not set, which means tolerate the taint forever (do not evict). Zero and
+                            negative values will be treated as 0 (evict immediately) by the system.
+                          format: int64
+                          type: integer
+                        value:
+                          description: |-
+                            Value is the taint value the toleration matches to.
+                            If the operator is Exists, the value should be empty, otherwise just a regular string.
+                          type: string
+                      type: object
+                    maxItems: 64
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
                 type: object
               k0sConfigSpec:
                 description: |-
@@ -1592,6 +1846,98 @@ spec:
                 format: int32
                 minimum: 1
                 type: integer
+              restoreFrom:
+                description: restoreFrom starts a new cluster from a snapshot. It
+                  has no effect once the cluster is initialized.
+                properties:
+                  bucket:
+                    description: |-
+                      bucket is an object storage bucket that stores the snapshots in encrypted form. Several control planes can share
+                      the bucket. Mutually exclusive with claimName.
+                    properties:
+                      secretName:
+                        description: |-
+                          secretName is the name of a Secret in the same namespace. Its encryption-key entry must contain the output of
+                          age-keygen. Keep a copy of that key elsewhere, because snapshots cannot be restored without it. Entries with
+                          uppercase names, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, are passed to the cloud SDK as environment
+                          variables. All entries are also mounted as files under /credentials.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      url:
+                        description: |-
+                          url is the bucket URL: s3://name?region=eu-central-1, gs://name or azblob://container. Add the query parameter
+                          endpoint=https://... for an S3-compatible service, and prefix=directory/ to use only part of the bucket.
+                        maxLength: 1024
+                        minLength: 6
+                        type: string
+                        x-kubernetes-validations:
+                        - message: url must be s3://name, gs://name or azblob://container,
+                            with optional query parameters, for example s3://backups?region=eu-central-1&prefix=clusters/
+                          rule: self.matches('^(s3|gs|azblob)://[^/$?]+([?][^$]*)?$')
+                    required:
+                    - secretName
+                    - url
+                    type: object
+                  certificates:
+                    description: |-
+                      certificates selects the CAs and the ServiceAccount signing key. Restore uses those in the snapshot. Use Generate for
+                      a test copy, so that its kubeconfig is not valid for the source cluster. Defaults to Restore.
+                    enum:
+                    - Restore
+                    - Generate
+                    type: string
+                  claimName:
+                    description: |-
+                      claimName is the name of an existing PersistentVolumeClaim in the same namespace that stores the snapshots. Several
+                      control planes can share the claim, and the provider never deletes it. Mutually exclusive with bucket.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  keySecretName:
+                    description: |-
+                      keySecretName is the name of a Secret whose encryption-key entry contains the output of age-keygen. With
+                      secretsEncryption, that key protects the cluster's keys in the snapshots on claimName. Keep a copy of it elsewhere.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  newerSnapshots:
+                    description: |-
+                      newerSnapshots applies if a Cluster with the same namespace and name has left a newer verified snapshot in the bucket,
+                      which indicates an outdated manifest. Block reports the newer snapshot and waits. Ignore proceeds. Defaults to Block.
+                    enum:
+                    - Block
+                    - Ignore
+                    type: string
+                  serviceAccount:
+                    description: |-
+                      serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. It must
+                      differ from spec.serviceAccount of a hosted control plane. Defaults to the namespace's default ServiceAccount.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                  snapshot:
+                    description: snapshot is the path of the snapshot in the bucket,
+                      as shown by kubectl get k0sbackups.
+                    maxLength: 1024
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: snapshot must be a relative path without '..' or '$',
+                        for example default/tiger/5f0e3c52a1/20261220T101500Z-48213.db
+                      rule: '!self.startsWith(''/'') && !self.contains(''..'') &&
+                        !self.contains(''$'')'
+                required:
+                - snapshot
+                type: object
+                x-kubernetes-validations:
+                - message: restoreFrom requires bucket instead of claimName, because
+                    a machine cannot read a volume of the management cluster
+                  rule: has(self.bucket) && !has(self.claimName)
+                - message: keySecretName requires claimName; remove it, because a
+                    bucket uses the key in bucket.secretName
+                  rule: '!has(self.keySecretName) || has(self.claimName)'
               rollout:
                 description: rollout configures time-based replacement of Machines,
                   without any other change to the spec.
@@ -1615,6 +1961,22 @@ spec:
                         minimum: 7
                         type: integer
                     type: object
+                type: object
+              secretsEncryption:
+                description: |-
+                  secretsEncryption encrypts Secrets at rest. Adding it or rotating the key replaces every Machine twice. Removing it
+                  decrypts the Secrets. It cannot be combined with the API server flag encryption-provider-config.
+                properties:
+                  keyGeneration:
+                    description: |-
+                      keyGeneration selects the key, which the provider generates. Start with 1, and raise it to rotate the key. Lowering
+                      it has no effect.
+                    format: int32
+                    maximum: 200
+                    minimum: 1
+                    type: integer
+                required:
+                - keyGeneration
                 type: object
               updateStrategy:
                 default: Recreate
@@ -1660,6 +2022,75 @@ spec:
                 format: int32
                 minimum: 0
                 type: integer
+              backup:
+                description: backup reports the most recent etcd snapshots.
+                minProperties: 1
+                properties:
+                  lastSnapshot:
+                    description: lastSnapshot is the most recent snapshot, whether
+                      or not it has been verified.
+                    minProperties: 1
+                    properties:
+                      name:
+                        description: name is the path of the snapshot in the volume
+                          or bucket.
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      size:
+                        anyOf:
+                        - type: integer
+                        - type: string
+                        description: size is the size of the snapshot file.
+                        pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                        x-kubernetes-int-or-string: true
+                      time:
+                        description: time is when the snapshot was taken.
+                        format: date-time
+                        type: string
+                    type: object
+                  lastVerified:
+                    description: lastVerified is the most recent snapshot that passed
+                      a test restore.
+                    minProperties: 1
+                    properties:
+                      name:
+                        description: name is the path of the snapshot in the volume
+                          or bucket.
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                      size:
+                        anyOf:
+                        - type: integer
+                        - type: string
+                        description: size is the size of the snapshot file.
+                        pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                        x-kubernetes-int-or-string: true
+                      time:
+                        description: time is when the snapshot was taken.
+                        format: date-time
+                        type: string
+                    type: object
+                  location:
+                    description: location is the name of the PersistentVolumeClaim
+                      or the URL of the bucket that stores the snapshots.
+                    maxLength: 1024
+                    minLength: 1
+                    type: string
+                  nextScheduleTime:
+                    description: |-
+                      nextScheduleTime is when the next scheduled backup or its retry is due, including the cluster's offset. It is in the
+                      past while that backup is waiting or running.
+                    format: date-time
+                    type: string
+                  unverifiedSince:
+                    description: |-
+                      unverifiedSince is the time when the first backup after the last verified snapshot was due. It is omitted if no
+                      backup is outstanding.
+                    format: date-time
+                    type: string
+                type: object
               certificatesExpiryDate:
                 description: |-
                   certificatesExpiryDate is the earliest expiry time of the certificates in use. k0s renews its certificates at
