@@ -235,6 +235,10 @@ func TestScript_RetriesPendingFilesAndRecordsFailure(t *testing.T) {
 	require.Error(t, m.boot(t))
 	assert.Contains(t, m.read(t, failureFile), "files: invalid user")
 
+	m.write(t, "/etc/k0smotron/install.sh", "exit 7")
+	require.Error(t, m.boot(t))
+	assert.Contains(t, m.read(t, failureFile), "files: exited with status 7")
+
 	m.write(t, "/etc/k0smotron/install.sh", "")
 	require.NoError(t, m.boot(t), m.log(t))
 	assert.NoFileExists(t, m.path(failureFile))

@@ -9,6 +9,7 @@
 #   install.sh wait [SECONDS]  exit with 0 on success; on timeout with 1 if a step is failing, otherwise 2
 #   install.sh files           retry the files that could not be installed
 #   install.sh owners          set the owners that did not exist when the files were installed
+#   install.sh reset [force]   stop the Machine's services, and delete its keys and k0s data
 #
 # staging.go describes the manifest.
 
@@ -19,11 +20,18 @@ here=$(cd "${0%install.sh}." && pwd)
 root=${here%/etc/k0smotron}
 state=$root/var/lib/k0smotron
 sentinel=$root/run/cluster-api/bootstrap-success.complete
+failure=$state/bootstrap/failure
 log=/var/log/k0smotron-bootstrap.log
 unit=k0smotron-bootstrap.service
 
+# show prints to both streams, because some providers log only one.
+show() {
+  echo "k0smotron: $*"
+  [ -t 1 ] || echo "k0smotron: $*" >&2
+}
+
 report() {
-  echo "k0smotron: $*" >&2
+  show "$@"
   (umask 077 && echo "k0smotron: $*" | tee -a "$root$log" "$root/dev/console") >/dev/null 2>&1 || :
 }
 
@@ -33,6 +41,7 @@ entries() {
 }
 
 reject_host() {
+  : >"$here/rejected"
   report "this host has an earlier k0s installation ($1). If it is no longer needed, delete it and its data with" \
     "'k0s stop; k0s reset', then run 'sh $0'"
   exit 1
@@ -56,17 +65,72 @@ was_reset() {
     [ ! -e "$root/etc/systemd/system/k0scontroller.service" ]
 }
 
-# remove_previous removes the generated files and the progress of the previous Machine. It retains the user's files.
+stop_services() {
+  for service in k0smotron-etcd k0scontroller k0sworker; do
+    systemctl disable --now "$service.service" 2>/dev/null || :
+  done
+}
+
+# remove_files removes the generated files, and the other files in /etc/k0s, where control plane providers store scripts
+# and keys. Files elsewhere may have replaced files that the host needs.
+remove_files() {
+  entries | sed -n 's,^[0-9]* generated [^/]*,,p; s,^[0-9]* write [^/]*/etc/k0s/,/etc/k0s/,p' |
+    while IFS= read -r name; do rm -f "$root$name"; done
+  rm -f "$root/etc/systemd/system/k0smotron-etcd.service"
+}
+
+remove_progress() {
+  rm -rf "$state/bootstrap" "$state/bootstrap.done" "$root/run/k0smotron/first-start" "$here/pending" "$here/installed" \
+    "$here/rejected" "$sentinel"
+}
+
+# remove_previous removes the services and files of the previous Machine.
 remove_previous() {
   systemctl disable --now "$unit" 2>/dev/null || :
   # The unit may have started k0s since the first check.
   require_unused_host
   report "removing the bootstrap state of the previous Machine"
-  for service in k0smotron-etcd k0scontroller k0sworker; do
-    systemctl disable --now "$service.service" 2>/dev/null || :
-  done
-  entries | sed -n 's,^[0-9]* generated [^/]*,,p' | while IFS= read -r name; do rm -f "$root$name"; done
+  stop_services
+  remove_files
   rm -f "$here/manifest"
+}
+
+# reset_k0s deletes the keys and the datastore first: k0s may be missing or fail, and it unmounts a separate etcd disk
+# without erasing it. Only k0s may delete the entire data directory, in which the volumes of pods are mounted.
+reset_k0s() {
+  for name in pki etcd/member etcd/restoring restoring db kubelet.conf kubelet/pki; do
+    rm -rf "$root${data_dir:?}/$name" || status=1
+  done
+  [ -e "$state/bootstrap/install" ] && [ -e "$here/parameters" ] || return 0
+  kubelet=$(grep '^--kubelet-root-dir=' "$here/k0s-arguments") || :
+  runtime=$(grep '^--cri-socket=' "$here/k0s-arguments") || :
+  "$root$(sed -n 's/^binary=//p' "$here/parameters")" reset --data-dir="$data_dir" ${kubelet:+"$kubelet"} \
+    ${runtime:+"$runtime"} 2>&1 || status=1
+}
+
+# reset_host spares an installation that the latest Machine did not create. If $1 is "force", it also deletes that of an
+# earlier Machine.
+reset_host() {
+  rm -rf "$here/staging" "$here/pending"
+  [ -s "$here/manifest" ] || return 0
+  if [ -e "$here/rejected" ] && [ "$1" != force ]; then
+    report "retaining the k0s installation of an earlier Machine; 'sh $0 reset force' deletes it and its data"
+    return
+  fi
+  read -r id data_dir <"$here/manifest"
+  # A regular stop would wait for the user's command.
+  systemctl kill --signal=KILL "$unit" 2>/dev/null || :
+  systemctl disable --now "$unit" 2>/dev/null || :
+  stop_services
+  status=0
+  reset_k0s
+  remove_files
+  remove_progress
+  rm -f "$here/manifest"
+  sync
+  systemctl daemon-reload || :
+  [ "$status" -eq 0 ] || report "the reset is incomplete; reboot, then run 'k0s reset --data-dir=$data_dir'"
+  return "$status"
 }
 
 # append_once skips content that an interrupted run or a previous Machine has appended and that is still present.
@@ -124,14 +188,14 @@ accept_staged() {
   old_id='' old_data_dir=''
   [ ! -s "$here/manifest" ] || read -r old_id old_data_dir <"$here/manifest"
   if [ "$id" = "$old_id" ] && ! was_reset; then
-    rm -rf "$here/staging"
+    rm -rf "$here/staging" "$here/rejected"
     return
   fi
   # The success of the previous Machine must not count for this one.
   rm -f "$sentinel"
   require_unused_host
   [ -z "$old_id" ] || remove_previous
-  rm -rf "$state/bootstrap" "$state/bootstrap.done" "$root/run/k0smotron/first-start" "$here/pending" "$sentinel"
+  remove_progress
   chmod 0700 "$here/staging"
   cp -R "$here/staging" "$here/pending"
   sync
@@ -153,17 +217,33 @@ start() {
   systemctl "$verb" --no-block "$unit"
 }
 
+# wait_for_result waits for $1 seconds. If $2 is set, it returns at the first failure.
 wait_for_result() {
   deadline=$(($(date +%s) + $1))
   until [ -s "$sentinel" ]; do
-    if [ "$(date +%s)" -ge "$deadline" ]; then
-      echo "k0smotron: bootstrap has not finished after $1 s and continues in the background; see $log" >&2
-      [ -s "$state/bootstrap/failure" ] || return 2
-      cat "$state/bootstrap/failure" >&2
+    remaining=$((deadline - $(date +%s)))
+    if [ -s "$failure" ] && { [ -n "${2:-}" ] || [ "$remaining" -le 0 ]; }; then
+      show "bootstrap is failing: $(cat "$failure"); see $log"
       return 1
+    elif [ "$remaining" -le 0 ]; then
+      show "bootstrap has not finished after $1 s and continues in the background; see $log"
+      return 2
     fi
     sleep 1
   done
+}
+
+# attempt_over_ssh returns early, because an SSH provider retries and cannot delete the Machine during an attempt.
+attempt_over_ssh() {
+  systemctl is-active --quiet "$unit" || rm -f "$failure"
+  start
+  if wait_for_result 60 early || [ $? -eq 2 ]; then return; fi
+  # Until k0s is installed, `k0s reset` would not keep the unit from starting the cluster on a released host.
+  if [ ! -e "$state/bootstrap/install" ]; then
+    systemctl disable --now "$unit"
+    report "bootstrap is paused until 'sh $0' runs again"
+  fi
+  return 1
 }
 
 # Every branch exits: a repeated run may be rewriting this file.
@@ -172,7 +252,10 @@ start) start; exit ;;
 files) install_files; exit ;;
 owners) set_owners; exit ;;
 wait) wait_for_result "${2:-900}"; exit ;;
+reset) reset_host "${2:-}"; exit ;;
 *)
+  # sudo removes SSH_CONNECTION.
+  if [ -n "${SSH_CONNECTION:-}${SUDO_USER:-}" ]; then attempt_over_ssh; exit; fi
   start
   # Blocking cloud-init would deadlock commands that wait for it, or for a unit ordered after cloud-final.service.
   if grep -qs scripts/runcmd "/proc/$PPID/cmdline"; then exit; fi

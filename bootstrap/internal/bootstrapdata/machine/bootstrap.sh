@@ -91,7 +91,12 @@ read_parameters() {
 report_failure() {
   failure="$step$subject: $(tail -n 1 "$log" | sed 's/^[0-9T:-]*Z //' | tr -c '\040-\176' ' ' | tr -d '\042\047\134' | cut -c 1-600)"
   echo "k0smotron: $failure" >"$console" || :
+  send_failure || :
+  # This comes last, because install.sh may stop the unit when the file appears.
   echo "$failure" >"$state_dir/failure" || :
+}
+
+send_failure() {
   if [ -e "$state_dir/join" ]; then
     [ -z "$kubelet_conf" ] || report_to_node || :
     return
@@ -107,7 +112,9 @@ report_failure() {
 
 # on_exit is the EXIT trap. $1 is the exit status.
 on_exit() {
-  [ "$1" -eq 0 ] || report_failure
+  [ "$1" -ne 0 ] || exit 0
+  case $(tail -n 1 "$log") in *"$step: started" | '') log "exited with status $1" ;; *) ;; esac
+  report_failure
   exit "$1"
 }
 

@@ -124,6 +124,7 @@ spec:
       [Unit]
       Description=Report the etcd member list to k0smotron
       After=k0scontroller.service
+      PartOf=k0scontroller.service
 
       [Service]
       ExecStart=/bin/sh /etc/k0s/etcd-members.sh /opt/bin/k0s /var/lib/k0s
@@ -131,7 +132,7 @@ spec:
       RestartSec=10
 
       [Install]
-      WantedBy=multi-user.target
+      WantedBy=k0scontroller.service
     path: /etc/systemd/system/k0smotron-etcd.service
     permissions: "0644"
   k0s:
