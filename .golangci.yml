@@ -166,6 +166,7 @@ linters:
             - "**/internal/endpoint/*.go"
             - "**/internal/remotehost/*.go"
             - "**/internal/isolation/*.go"
+            - "**/internal/importing/*.go"
             - "**/internal/gateway/*.go"
             - "**/internal/patches/*.go"
             - "**/internal/datastore/**"

@@ -15,6 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/importing"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -135,6 +136,10 @@ func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (
 	config, err := k0s.Config()
 	if err == nil {
 		err = validateChange(s, config)
+	}
+	if record := s.Backup.Record; err == nil && record != nil && record.Import != nil {
+		k0s.WasStatic = true
+		err = importing.Check(*record.Import, k0s, config, s.Settings.Contents)
 	}
 	if err != nil {
 		return rendering{}, err

@@ -161,6 +161,27 @@ func CheckNetworkChange(before, after map[string]any) error {
 	return nil
 }
 
+// NetworkSettings returns the settings that running Nodes and pods depend on, by their path below spec.network. Later
+// k0s configurations override earlier ones.
+func NetworkSettings(configs ...map[string]any) map[string]string {
+	settings := map[string]string{}
+	mutable := []immutableField{{"calico.mode", "vxlan"}, {"kubeProxy.disabled", "false"}}
+	for _, field := range append(immutableNetwork(), mutable...) {
+		for _, config := range configs {
+			field.fallback = networkValue(config, field)
+		}
+		settings[field.key] = field.fallback
+	}
+	if settings["provider"] != "calico" {
+		delete(settings, "calico.mode")
+	}
+	if settings["dualStack.enabled"] != "true" {
+		delete(settings, "dualStack.IPv6podCIDR")
+		delete(settings, "dualStack.IPv6serviceCIDR")
+	}
+	return settings
+}
+
 func networkValue(config map[string]any, value immutableField) string {
 	set, _, _ := unstructured.NestedFieldNoCopy(config, strings.Split("spec.network."+value.key, ".")...)
 	switch set.(type) {

@@ -92,7 +92,7 @@ type K0s struct {
 	SingleNode bool
 	// Replicated is true once spec.replicas has exceeded 1. It is never reset, so that scaling down causes no rollout.
 	Replicated bool
-	// WasStatic is the result of [Revision.IsStatic] for the running revision.
+	// WasStatic is true if the data has no ClusterConfig: it is imported, or the running revision is static.
 	WasStatic bool
 	// Mounts is the result of [K0s.MountCopies].
 	Mounts map[string]*corev1.Secret

@@ -4,7 +4,9 @@ package desired
 
 import (
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -88,6 +90,22 @@ func (p projection) selectFrom(contents Contents) (map[string][]byte, error) {
 		}
 	}
 	return selected, nil
+}
+
+// MountedFile returns the content of a file that spec.mounts provides from a Secret or ConfigMap, or nil.
+func (k K0s) MountedFile(file string, contents Contents) []byte {
+	for _, mount := range k.Settings.Mounts {
+		name, inside := strings.CutPrefix(path.Clean(file), path.Clean(mount.Path)+"/")
+		source := projectionOf(mount.Secret, mount.ConfigMap)
+		i := slices.IndexFunc(source.items, func(item corev1.KeyToPath) bool { return path.Clean(item.Path) == name })
+		if i >= 0 {
+			name = source.items[i].Key
+		}
+		if data, found := contents[source.Reference].Data[name]; found && inside && (i >= 0 || len(source.items) == 0) {
+			return data
+		}
+	}
+	return nil
 }
 
 // PodSecrets returns the names of the Secrets that a pod can read through volumes and environment variables.

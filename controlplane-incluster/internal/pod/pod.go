@@ -8,6 +8,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/archive"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/command"
 )
@@ -23,7 +24,7 @@ func commands() command.Commands {
 		"check-data": checkDataCommand, "claim-prefix": claimPrefixCommand, "unpack-components": unpackCommand,
 		"snapshot": snapshotCommand, "verify": verifyCommand, "remove": removeCommand, "install-data": installDataCommand,
 		snapshots.CommandList: listCommand, snapshots.CommandCheckLatest: checkLatestCommand,
-		"prepare-verify": prepareVerifyCommand,
+		"prepare-verify": prepareVerifyCommand, "import-archive": archive.Command,
 	}
 }
 

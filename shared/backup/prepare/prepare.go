@@ -35,28 +35,38 @@ type Target struct {
 }
 
 // Snapshot edits a snapshot file in place, and returns its record. After an error, the file is unusable.
-func Snapshot(path string, target Target) (snapshots.Record, error) {
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND, modeFile) //nolint:gosec // The Job created the file.
-	if err != nil {
-		return snapshots.Record{}, err
-	}
-	defer func() { _ = file.Close() }()
-	if err := removeHash(file); err != nil {
-		return snapshots.Record{}, err
-	}
-	database, err := bbolt.Open(path, modeFile, nil)
-	if err != nil {
-		return snapshots.Record{}, fmt.Errorf("%w: %w", errDamaged, err)
-	}
-	var record snapshots.Record
-	err = database.Update(func(tx *bbolt.Tx) (err error) {
+func Snapshot(path string, target Target) (record snapshots.Record, err error) {
+	err = Edit(path, func(tx *bbolt.Tx) (err error) {
 		record, err = target.edit(tx)
 		return err
 	})
-	if err := errors.Join(err, database.Close()); err != nil {
-		return snapshots.Record{}, err
+	return record, err
+}
+
+// Edit verifies a snapshot file, calls edit and updates the checksum. The buckets "key" and "meta" exist.
+func Edit(path string, edit func(*bbolt.Tx) error) error {
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND, modeFile) //nolint:gosec // The Job created the file.
+	if err != nil {
+		return err
 	}
-	return record, appendHash(file)
+	defer func() { _ = file.Close() }()
+	if err := removeHash(file); err != nil {
+		return err
+	}
+	database, err := bbolt.Open(path, modeFile, nil)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errDamaged, err)
+	}
+	err = database.Update(func(tx *bbolt.Tx) error {
+		if tx.Bucket([]byte("key")) == nil || tx.Bucket([]byte("meta")) == nil {
+			return fmt.Errorf("%w: it is not an etcd database", errDamaged)
+		}
+		return edit(tx)
+	})
+	if err := errors.Join(err, database.Close()); err != nil {
+		return err
+	}
+	return appendHash(file)
 }
 
 // removeHash verifies and removes the SHA-256 that etcd appends to the database.
@@ -91,9 +101,6 @@ func appendHash(file *os.File) error {
 
 func (t Target) edit(tx *bbolt.Tx) (snapshots.Record, error) {
 	keys := tx.Bucket([]byte("key"))
-	if keys == nil || tx.Bucket([]byte("meta")) == nil {
-		return snapshots.Record{}, fmt.Errorf("%w: it is not an etcd database", errDamaged)
-	}
 	found, err := scan(keys, t.Prefix)
 	if err != nil {
 		return snapshots.Record{}, err

@@ -53,6 +53,8 @@ type Record struct {
 	Storage string `json:"storage"`
 	// Prefix is the cluster's etcd key prefix.
 	Prefix string `json:"prefix"`
+	// Import is set from the import of a k0s archive until the first backup.
+	Import *Import `json:"import,omitempty"`
 	// Pairs are the CAs and the ServiceAccount signing key. The etcd CA is omitted because no external client depends on it.
 	Pairs map[pki.Purpose]pki.Pair `json:"pairs"`
 	// Keys encrypt the cluster's Secrets. A record that has them must be sealed before it is stored in etcd.

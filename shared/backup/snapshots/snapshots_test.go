@@ -65,7 +65,11 @@ func TestFormats(t *testing.T) {
 		Keys: map[string][]byte{"key-1-66687aad": {0}}, Sealed: []byte("age"), KeyNames: []string{"key-1-66687aad"},
 		Storage: "uid",
 		Prefix:  "/tiger",
-		Pairs:   map[pki.Purpose]pki.Pair{pki.KubernetesCA: {Cert: []byte("a"), Key: []byte("b")}},
+		Import: &snapshots.Import{
+			Minor: 36, Network: map[string]string{"provider": "calico"}, Charts: []string{"a"},
+			Samples: []snapshots.Sample{{Resource: "secrets", Provider: "aescbc", Name: "a", Path: "/a", Ciphertext: []byte{0}}},
+		},
+		Pairs: map[pki.Purpose]pki.Pair{pki.KubernetesCA: {Cert: []byte("a"), Key: []byte("b")}},
 	})
 	testenv.GoldenRecord(t, snapshots.InfoFormat(), snapshots.Info{Name: "tiger/1.db", Size: 1, Revision: 2, Keys: 3})
 	testenv.GoldenRecord(t, snapshots.ListingFormat(),

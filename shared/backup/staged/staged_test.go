@@ -26,6 +26,10 @@ func report() staged.Report {
 func TestFormats(t *testing.T) {
 	t.Parallel()
 	sample := report()
+	sample.Record.Import = &snapshots.Import{
+		Minor: 36, Network: map[string]string{"provider": "calico"}, Charts: []string{"a"},
+		Samples: []snapshots.Sample{{Resource: "secrets", Provider: "aescbc", Name: "a", Path: "/a", Ciphertext: []byte{0}}},
+	}
 	sample.Record.Keys, sample.Record.KeyNames, sample.Record.Sealed = map[string][]byte{"a": {0}}, []string{"a"}, []byte("age")
 	testenv.GoldenRecord(t, staged.ReportFormat(), sample)
 	testenv.GoldenRecord(t, staged.DownloadFormat(),

@@ -28,6 +28,7 @@ const RetryDelay = 5 * time.Minute
 func isStep(name string) bool {
 	return slices.Contains([]string{
 		ContainerSnapshot, ContainerUpload, containerEtcdutl, ContainerPrepare, ContainerVerify, ContainerMarkVerified,
+		ContainerImport,
 		ContainerRemove, snapshots.BucketDownload, ContainerInstall, snapshots.CommandList, snapshots.CommandCheckLatest,
 		ContainerMaintain, staged.CommandStage,
 	}, name)

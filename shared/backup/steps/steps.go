@@ -20,6 +20,8 @@ const (
 	// ContainerUpload and ContainerMarkVerified exist only if the backup location is a bucket.
 	ContainerUpload       = snapshots.BucketUpload
 	ContainerMarkVerified = snapshots.BucketMarkVerified
+	// ContainerImport converts a k0s archive to a snapshot.
+	ContainerImport = "import-archive"
 	// ContainerInstall completes a restore.
 	ContainerInstall = "install-data"
 	// ContainerPrepare prepares a temporary API server.

@@ -62,10 +62,17 @@ func (b Builder) Restore(r Restore) *batchv1.Job {
 		pod.InitContainers = append(pod.InitContainers,
 			b.shared().Bucket(snapshots.BucketDownload, bucket, mounts, "--volume="+dir, "--snapshot="+r.From.Snapshot))
 	}
+	file := dir + "/" + r.From.Snapshot
+	if archive := file; r.Storage == "" && snapshots.IsArchive(archive) {
+		file = stagingPath + "/imported.db"
+		pod.InitContainers = append(pod.InitContainers,
+			b.shared().Step(steps.ContainerImport, []corev1.VolumeMount{steps.ReadOnlySnapshots(), data},
+				"--archive="+archive, "--to="+file, "--etcd-image="+b.shared().EtcdImage))
+	}
 	member := b.Names.EtcdMember(r.Ordinal)
 	peer := etcd.URL(b.Names.EtcdMemberHost(member), etcd.PeerPort)
 	pod.InitContainers = append(pod.InitContainers, b.shared().Etcdutl([]corev1.VolumeMount{steps.ReadOnlySnapshots(), data},
-		dir+"/"+r.From.Snapshot, "--data-dir="+stagingPath+"/"+path.Base(etcd.DataDir),
+		file, "--data-dir="+stagingPath+"/"+path.Base(etcd.DataDir),
 		"--name="+member, "--initial-cluster="+member+"="+peer, "--initial-advertise-peer-urls="+peer,
 		// A unique token prevents abandoned members from joining the restored cluster.
 		fmt.Sprintf("--initial-cluster-token=%s-%s-%d", b.Names.Namespace, b.Names.Cluster, r.Now.UnixMilli()),
