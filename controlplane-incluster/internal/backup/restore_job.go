@@ -17,6 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
@@ -37,7 +38,9 @@ func (r *Restore) job(s *state.State, spec desired.Etcd) *batchv1.Job {
 	claim := r.Target.Volume.Claim
 	job := jobs.New(spec, s.Provider, s.ControlPlane.Spec.Jobs).Restore(jobs.Restore{
 		Ordinal: r.Target.Ordinal, Claim: claim.UID, Quota: quotaOf(claim), From: r.From, History: historyLocation(s),
-		Storage: s.Identity.Storage, Now: s.Now, RevokeTokens: s.Backup.Restores.Active().Active(),
+		Storage: s.Identity.Storage, Now: s.Now,
+		// The final snapshot of a move or a migration contains no revoked tokens. Its name has no label.
+		RevokeTokens: s.Backup.Restores.Active().Active() || !s.IsMoveTarget() && snapshots.LabelOf(r.From.Snapshot).Minor != 0,
 	})
 	stored.Inputs.Set(job, stored.InputsRecord{SettingsHash: r.inputs(s)})
 	return job

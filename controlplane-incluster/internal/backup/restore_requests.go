@@ -120,10 +120,13 @@ func stateBlocker(s *state.State, request rollback.Request) string {
 	case s.ScaledToZero():
 		return isStopped
 	case s.Rollback().Phase != "":
-		return "K0smotronRestore " + s.Backup.Restores.Active().Name + " was in progress; wait for it, or delete it"
+		return "K0smotronRestore " + s.Backup.Restores.Active().Name + " is in progress; see its Restored condition"
 	case s.EtcdAvailable():
+	case request.Confirmation != "":
+		return "etcd is unavailable, so the current data cannot be backed up; wait for etcd, or remove " +
+			"spec.confirmation if its data is lost"
 	case request.Version != "":
-		return "etcd was unavailable; restore without spec.version first, and then roll back to that version"
+		return "etcd is unavailable; restore without spec.version first, and then roll back to that version"
 	case taken != 0 && (taken > specMinor(s) || taken < specMinor(s)-1):
 		return fmt.Sprintf("the snapshot is from Kubernetes v1.%d, which v1.%d cannot serve; choose another snapshot, or "+
 			"create a new Cluster with spec.restoreFrom", taken, specMinor(s))

@@ -19,6 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 const (
@@ -68,6 +69,9 @@ func (r *rollbackPlanner) advance() {
 	case !r.Backup.Restores.PermitsVersion(r.ControlPlane.Spec.Version):
 		r.enter(state.PhaseWaitingForVersion,
 			fmt.Sprintf("waiting for you to set spec.version of the control plane to a v1.%d release", r.Rollback().Minor))
+	case r.p.RollbackSpecErr != nil:
+		r.enter(state.PhaseWaitingForVersion,
+			withProblem("waiting for a valid control plane", limits.Line(r.p.RollbackSpecErr.Error())))
 	case phase != state.PhaseStopping:
 		r.backUp()
 	case r.stopped():

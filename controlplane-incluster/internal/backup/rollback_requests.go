@@ -40,12 +40,14 @@ func PreviewRestore(s *state.State, object *controlplanev1.K0smotronRestore) []s
 		return []string{skipped + cause}
 	}
 	if s.EtcdAvailable() {
-		return request.Warnings(s.Now, "Takes a backup first, and then restarts the API server and etcd with a short "+
-			"outage. The backup misses the writes that are made while it is being verified")
+		effects := []string{"Takes a backup first, and then restarts the API server and etcd with a short " +
+			"outage. The backup misses the writes that are made while it is being verified"}
+		if request.Minor() == request.Running && specMinor(s) != request.Running {
+			effects = append(effects, "Waits until you revert the pending change of spec.version in the control plane")
+		}
+		return request.Warnings(s.Now, effects...)
 	}
-	if request.Running = specMinor(s); request.Confirmation == "" {
-		request.Confirmation = request.ExpectedConfirmation()
-	}
+	request.Running, request.Confirmation = specMinor(s), request.ExpectedConfirmation()
 	return request.Warnings(s.Now, "etcd is unavailable, so no backup is taken and no confirmation is required")
 }
 

@@ -3,6 +3,7 @@
 package backup_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -50,7 +51,11 @@ func TestRollback_FailureChangesNothing(t *testing.T) {
 		"damaged":     func(s *simulator) { s.restoreError = "damaged" },
 		"disk full":   func(s *simulator) { s.backupError = "disk full" },
 		"Node worker": func(s *simulator) { s.Backup.Workers.Nodes = []rollback.Node{{Name: "worker", Minor: 36}} },
-		"timed out":   func(s *simulator) { s.gitVersion = "" },
+		"missing Secret": func(s *simulator) {
+			s.SetSpec("version: " + oldVersion)
+			s.gitVersion, s.Settings.Err = "", errors.New("missing Secret")
+		},
+		"timed out": func(s *simulator) { s.gitVersion = "" },
 	} {
 		t.Run(cause, func(t *testing.T) {
 			t.Parallel()
@@ -83,4 +88,13 @@ func TestRollback_OwnOutageAdmitsNoOtherRequest(t *testing.T) {
 	s.settle()
 	assert.Equal(t, controlplanev1.SkippedReason, s.result("unconfirmed").Result)
 	assert.Equal(t, controlplanev1.RestoredReason, s.result("first").Result)
+}
+
+func TestRollback_IsSkippedDuringOutage(t *testing.T) {
+	t.Parallel()
+	s := newSimulator(t, newVersion, 1)
+	s.request("first", oldSnapshot, "")
+	s.original.damaged = true
+	s.settle()
+	assert.Contains(t, s.result("first").Cause, "cannot be backed up")
 }

@@ -62,6 +62,7 @@ func planChildren(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
 	planIdentitySecret(s, p)
 	planMonitoring(s, p)
+	checkRollbackSpec(s, p, store)
 	store.Plan(p, issuer)
 	planManifests(s, p)
 	planK0s(s, p, store, issuer)

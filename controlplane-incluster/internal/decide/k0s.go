@@ -12,7 +12,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/importing"
@@ -35,6 +34,10 @@ func planK0s(s *state.State, p *plan.Plan, store datastore.Datastore, issuer pki
 	fromSpec, err := desiredRevision(s, p, connection)
 	if err != nil {
 		p.Block(controlplanev1.ConfigurationAppliedCondition, controlplanev1.InvalidConfigurationReason, err.Error())
+	}
+	if reason, message := versionBlocker(s); message != "" {
+		p.Block(controlplanev1.ConfigurationAppliedCondition, reason, message)
+		fromSpec, p.Config = rendering{}, nil
 	}
 	next, running := fromSpec, trustedRevision(s)
 	if running != nil && (fromSpec.revision == nil || fromSpec.inputs == runningInputs(s) && !s.RestartDue()) {
@@ -113,11 +116,6 @@ func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (
 		!p.Encryption.Ready() {
 		return rendering{}, err
 	}
-	// Without a running revision, the control plane could neither start nor be backed up.
-	if reason, message := backup.VersionBlocker(s); message != "" && trustedRevision(s) != nil {
-		p.Block(controlplanev1.ConfigurationAppliedCondition, reason, message)
-		return rendering{}, nil
-	}
 	k0s := desired.K0s{
 		Names: s.Names(), Settings: spec.ControlPlaneSettings, Release: release, Endpoint: p.Endpoint.Endpoint,
 		Network: s.Cluster.Network, Pairs: p.Pairs, Encryption: p.Encryption.Keyring, WasStatic: s.K0s.Revision.IsStatic(),
@@ -178,7 +176,7 @@ func mayChangeMinor(s *state.State) bool {
 
 func validateChange(s *state.State, config k0sconfig.Config) error {
 	// Admission checks the version against the status, which is missing after a restore and outdated during a pause.
-	if len(s.ControlPlane.Status.Versions) == 0 || mayChangeMinor(s) {
+	if (len(s.ControlPlane.Status.Versions) == 0 || mayChangeMinor(s)) && !versionAwaitsRollback(s) {
 		if err := s.Constraints().CheckVersion(s.ControlPlane.Spec.Version); err != nil {
 			return err
 		}

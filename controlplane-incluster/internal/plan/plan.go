@@ -58,6 +58,8 @@ type Plan struct {
 	EtcdMinorUpgrade string
 	// EtcdStep is the next etcd membership change, or the reason for waiting.
 	EtcdStep etcd.Step
+	// RollbackSpecErr explains why the version that a rollback needs cannot be rendered.
+	RollbackSpecErr error
 	// DeferredUpdates names the components that keep a pod template from an earlier provider version.
 	DeferredUpdates []string
 }

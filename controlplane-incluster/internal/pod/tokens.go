@@ -11,11 +11,13 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// tokenKey matches any prefix without a dot in its last element, which would be the group of a custom resource.
-var tokenKey = regexp.MustCompile(`^(/[^/]+|.*/[^/.]+)/secrets/kube-system/bootstrap-token-[a-z0-9]{6}$`)
+// obsoleteKey matches any prefix without a dot in its last element, which would be the group of a custom resource.
+var obsoleteKey = regexp.MustCompile(
+	`^(/[^/]+|.*/[^/.]+)/(secrets/kube-system/bootstrap-token-[a-z0-9]{6}|autopilot\.k0sproject\.io/plans/[^/]+)$`)
 
 // revokeTokens removes every revision of the bootstrap token Secrets from a restored database. Its history is marked as
-// compacted, so no client can notice the gaps. Keys are not encrypted, even if Secrets are.
+// compacted, so no client can notice the gaps. Keys are not encrypted, even if Secrets are. It also removes
+// autopilot Plans, which would repeat an update of the workers.
 func revokeTokens(path string) error {
 	database, err := bbolt.Open(path, modeFile, nil)
 	if err != nil {
@@ -26,7 +28,7 @@ func revokeTokens(path string) error {
 		err := keys.ForEach(func(revision, value []byte) error {
 			pair := mvccpb.KeyValue{}
 			err := pair.Unmarshal(value)
-			if tokenKey.Match(pair.Key) {
+			if obsoleteKey.Match(pair.Key) {
 				revisions = append(revisions, bytes.Clone(revision))
 			}
 			return err

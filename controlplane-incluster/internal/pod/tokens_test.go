@@ -21,7 +21,7 @@ func TestInstall_RevokesOnlyJoinTokens(t *testing.T) {
 	const token, database = "/secrets/kube-system/bootstrap-token-abc123", "data/member/snap/db"
 	for key, value := range map[string]string{
 		token: "revoked", "/namespaces/kube-system": "retained", "/example.org" + token: "retained",
-		"/secrets/default/bootstrap-token-abc123": "retained",
+		"/secrets/default/bootstrap-token-abc123": "retained", "/autopilot.k0sproject.io/plans/autopilot": "obsolete",
 	} {
 		for range 2 { // Removing only the latest revision would bring back the previous one.
 			_, err := member.Client.Put(t.Context(), "/lion"+key, value)

@@ -129,4 +129,7 @@ func TestRetention_SparesPinnedAndRequiredSnapshots(t *testing.T) {
 	}
 	assert.Equal(t, []string{names[2], names[4]},
 		snapshots.Retention{Latest: 1, Pinned: names[1:2]}.Expired(names, names[7]))
+	assert.NotContains(t, snapshots.Retention{Days: 1}.Expired(names, names[7]), names[4])
+	retries := []string{"1-v1.35-upgrade.db", "2-v1.36-upgrade.db", "3-v1.36-upgrade.db", "4-v1.36-upgrade.db"}
+	assert.Equal(t, retries[1:3], snapshots.Retention{}.Expired(retries, retries[3]))
 }

@@ -5,6 +5,7 @@ package snapshots
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -144,14 +145,24 @@ func (r Retention) Expired(verified []string, current string) []string {
 		purpose := LabelOf(name).Purpose
 		groups[purpose] = append(groups[purpose], name)
 	}
-	daily := slices.CompactFunc(slices.Clone(groups[""]), func(a, b string) bool {
-		return Time(a).Format(time.DateOnly) == Time(b).Format(time.DateOnly)
-	})
-	retained := slices.Concat(r.Pinned, newest(daily, r.Days), newest(groups[""], r.Latest),
-		newest(groups[BeforeRollback], keepPerPurpose), newest(groups[BeforeUpgrade], keepPerPurpose))
+	retained := slices.Concat(r.Pinned, r.daily(groups[""]), newest(groups[""], r.Latest),
+		r.daily(groups[BeforeRollback]), newest(groups[BeforeRollback], keepPerPurpose))
+	// An upgrade that cannot start repeats its backup, which must not displace those of earlier upgrades.
+	upgrades := map[int]string{}
+	for _, name := range groups[BeforeUpgrade] {
+		upgrades[LabelOf(name).Minor] = name
+	}
+	retained = append(retained, newest(slices.Sorted(maps.Values(upgrades)), keepPerPurpose)...)
 	return slices.DeleteFunc(all, func(name string) bool {
 		return slices.Contains(retained, name) || slices.Contains(r.Pinned, name+".age")
 	})
+}
+
+// daily returns the first snapshot of each retained day.
+func (r Retention) daily(sorted []string) []string {
+	return newest(slices.CompactFunc(slices.Clone(sorted), func(a, b string) bool {
+		return Time(a).Format(time.DateOnly) == Time(b).Format(time.DateOnly)
+	}), r.Days)
 }
 
 func newest(sorted []string, count int) []string { return sorted[max(0, len(sorted)-count):] }
