@@ -105,6 +105,12 @@ type K0sRestoreStatus struct {
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+
+	// undoSnapshot is the backup that was taken before a rollback. Restoring it undoes the rollback.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=1024
+	UndoSnapshot string `json:"undoSnapshot,omitempty"`
 }
 
 // K0sRestore replaces all controllers of a K0sControlPlane and starts the new ones from a snapshot. It runs at most once.

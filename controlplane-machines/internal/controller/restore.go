@@ -12,8 +12,10 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/restore"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -104,7 +106,28 @@ func (r *Reconciler) executeRestoreLive(ctx context.Context, cached *observation
 	}
 }
 
+// beforeStore deletes a Job that must run again. Before the controllers are deleted, it verifies that admission accepts
+// the objects of their replacement.
+func (r *Reconciler) beforeStore(ctx context.Context, o *observation, next restore.Record) error {
+	op := next.Current
+	if op.Active() && next.Report.URL == "" && o.restores.Report.URL != "" {
+		return r.Applier.WithObserver(r.Events.Observer(o.ControlPlane, "its result is outdated")).Delete(ctx, o.Backups.StageJob(op))
+	}
+	if op.Phase != restore.Fencing || o.restores.Current.Phase == restore.Fencing {
+		return nil
+	}
+	infrastructure, infraErr := desired.InfraMachine(o.Params, op.Machine, o.template)
+	config, err := desired.ControllerConfig(o.Params, op.Machine, bootstrapv1.ControllerRoleRestoring, o.configuration)
+	if err := cmp.Or(infraErr, err); err != nil {
+		return err
+	}
+	return errors.Join(r.Applier.Validate(ctx, infrastructure), r.Applier.Validate(ctx, config))
+}
+
 func (r *Reconciler) storeRestore(ctx context.Context, o *observation, step restore.Step) error {
+	if err := r.beforeStore(ctx, o, step.Record); err != nil {
+		return err
+	}
 	updated := o.restoreSecret.DeepCopy()
 	updated.Data = step.Record.Data()
 	if err := r.Applier.PatchData(ctx, o.restoreSecret, updated); err != nil {
@@ -186,6 +209,8 @@ func (r *Reconciler) reportRestores(ctx context.Context, in restore.Input, progr
 		before := &in.Requests[i]
 		err := r.Applier.AddOwner(ctx, in.Cluster, before)
 		after := before.DeepCopy()
+		result, _ := in.Results.Find(before, before.Spec.Snapshot)
+		after.Status.UndoSnapshot = result.Undo
 		conditions.Set(after, controlplanev1.RestoredCondition, in.Condition(before, progress))
 		failed = errors.Join(failed, client.IgnoreNotFound(cmp.Or(err, r.Applier.PatchStatus(ctx, before, after))))
 	}

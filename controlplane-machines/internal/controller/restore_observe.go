@@ -109,7 +109,7 @@ func (r *Reconciler) observeRestoreLive(ctx context.Context, o *observation) (*o
 
 // readInventory reads the Nodes only for a change of the version and for the result, so that a cluster whose Nodes
 // cannot be listed can still be rolled back.
-func (r *Reconciler) readInventory(ctx context.Context, o *observation, in *restore.Input) (err error) {
+func (r *Reconciler) readInventory(ctx context.Context, o *observation, in *restore.Input) error {
 	machines := &clusterv1.MachineList{}
 	if err := listForCluster(ctx, r.Client, machines, o); err != nil {
 		return fmt.Errorf("listing Machines: %w", err)
@@ -117,9 +117,9 @@ func (r *Reconciler) readInventory(ctx context.Context, o *observation, in *rest
 	if in.Inventory.Machines = machines.Items; o.State.Reachable && in.NeedsNodes() {
 		ctx, cancel := context.WithTimeout(ctx, 3*workloadclient.Timeout)
 		defer cancel()
-		in.Inventory.Nodes, err = rollback.ListNodes(ctx, o.connection.Live)
+		in.Inventory.Nodes, in.NodesErr = rollback.ListNodes(ctx, o.connection.Live)
 	}
-	return err
+	return nil
 }
 
 // readRestoreJob reads from the API server, because Jobs are not cached.
@@ -183,7 +183,7 @@ func (r *Reconciler) bucketSecretProblem(ctx context.Context, o *observation) (s
 
 // PreviewRestore describes the effects of a request. Like [Reconciler.Preview], it does not contact the workload cluster.
 func (r *Reconciler) PreviewRestore(ctx context.Context, request *controlplanev1.K0sRestore) ([]string, error) {
-	reader := &Reconciler{Client: r.Live, Live: r.Live}
+	reader := &Reconciler{Client: r.Live, Live: r.Live, Watcher: NoWatches{}}
 	run := &runner.Runner{State: &runs.State{Cluster: client.ObjectKey{Namespace: request.Namespace, Name: request.Spec.ClusterName}}}
 	controlPlane, err := reader.Backups(nil).findControlPlane(ctx, run)
 	if err != nil || controlPlane.UID == "" {
@@ -195,6 +195,9 @@ func (r *Reconciler) PreviewRestore(ctx context.Context, request *controlplanev1
 	}
 	if o.mode != decide.Manage || len(o.Paused) > 0 {
 		return nil, errors.New(cmp.Or(o.Ownership.Message, "the control plane is paused or does not manage its Cluster yet"))
+	}
+	if err := reader.readInputs(ctx, o); err != nil {
+		return nil, err
 	}
 	o.buildState(r.JoinTimeout)
 	in := restore.Input{Params: o.Params, Record: o.restores, State: o.State}

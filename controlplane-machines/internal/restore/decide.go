@@ -10,6 +10,8 @@ package restore
 import (
 	"cmp"
 	"fmt"
+	"net"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -28,10 +30,14 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // preparationTimeout limits how long a request suspends scaling before it deletes a Machine.
 const preparationTimeout = steps.RestoreTimeout + steps.BackupTimeout
+
+// maxURLAge leaves time for the new Machine to boot, because temporary bucket credentials often expire after an hour.
+const maxURLAge = 15 * time.Minute
 
 // Input contains the observations of one reconcile.
 type Input struct {
@@ -46,6 +52,8 @@ type Input struct {
 	Infrastructure []string
 	// Inventory has Nodes only if the cluster is reachable.
 	Inventory rollback.Inventory
+	// NodesErr is set if the Nodes could not be listed.
+	NodesErr error
 	// NewKey and NewMachine are random values for a restore that starts.
 	NewKey     staged.Key
 	NewMachine string
@@ -134,12 +142,9 @@ func (in Input) deleteAbandoned() Step {
 }
 
 func (in Input) advance() Step {
-	if cause := in.cancelCause(); cause != "" && in.committed() {
-		return in.end(controlplanev1.RestoreFailedReason, cause+retryAdvice)
-	} else if cause != "" {
-		return in.end(controlplanev1.RestoreSkippedReason, cause)
-	}
-	switch {
+	switch cause := in.cancelCause(); {
+	case cause != "":
+		return in.cancel(cause)
 	case in.Report.URL == "":
 		return in.awaitJob()
 	case in.Current.Phase == Checking || in.Current.Phase == BackingUp:
@@ -152,6 +157,13 @@ func (in Input) advance() Step {
 
 const retryAdvice = "; if the cluster is not running, create another K0sRestore with mode ControllersLost"
 
+func (in Input) cancel(cause string) Step {
+	if in.committed() {
+		return in.end(controlplanev1.RestoreFailedReason, cause+retryAdvice)
+	}
+	return in.end(controlplanev1.RestoreSkippedReason, cause)
+}
+
 // cancelCause explains why the restore must not continue, or returns "".
 func (in Input) cancelCause() string {
 	switch op, age := in.Current, in.State.Now.Sub(in.Current.Started); {
@@ -159,8 +171,6 @@ func (in Input) cancelCause() string {
 		return "the Cluster was moved or restored during the restore"
 	case slices.ContainsFunc(in.machines(), func(name string) bool { return !slices.Contains(op.Old, name) }):
 		return "a control plane Machine appeared that the request did not cover"
-	case age > staged.URLValidity-time.Hour:
-		return "the URL of the prepared snapshot expired"
 	case op.Mode == "":
 		if !in.startsFromSnapshot() || op.From != in.ControlPlane.Spec.RestoreFrom || op.Minor != in.State.DesiredVersion.Minor() {
 			return "the spec changed, or the cluster already exists"
@@ -204,11 +214,16 @@ func (in Input) names(matches func(*state.Machine) bool) (names []string) {
 
 func (in Input) awaitJob() Step {
 	checking := "Checking snapshot " + in.Current.From.Snapshot
-	switch job := in.Job; {
+	job := in.Job
+	if host := localHost(job.Report.URL); host != "" {
+		job = JobStatus{Failed: true, Problem: "machines cannot download from " + host + "; use an endpoint in the bucket " +
+			"URL that is reachable from outside the management cluster"}
+	}
+	switch {
 	case job.Report.URL != "":
-		in.Report = job.Report
-		return in.enter(Checking, "Snapshot "+in.Current.From.Snapshot+" can be restored")
-	case job.Failed && in.Current.Mode != "":
+		in.Report, in.Current.Staged = job.Report, records.Timestamp(in.State.Now)
+		return in.enter(in.Current.Phase, "Snapshot "+in.Current.From.Snapshot+" passed the integrity and identity checks")
+	case job.Failed && in.Current.Mode != "" && !in.Current.Replacing():
 		return in.end(controlplanev1.RestoreFailedReason, job.Problem+". Nothing was changed")
 	case job.Problem != "":
 		return wait(checking + ": " + job.Problem) // A failed Job is created again after it expires.
@@ -216,6 +231,26 @@ func (in Input) awaitJob() Step {
 		return Step{Kind: CreateJob, Message: checking}
 	}
 	return wait(checking)
+}
+
+// localHost returns the host of a URL if only the management cluster can reach it, or "".
+func localHost(text string) string {
+	parsed, err := url.Parse(text)
+	if err != nil {
+		return ""
+	}
+	host := strings.TrimSuffix(parsed.Hostname(), ".")
+	if host == "localhost" || net.ParseIP(host).IsLoopback() || strings.HasSuffix(strings.TrimSuffix(host, ".cluster.local"), ".svc") {
+		return host
+	}
+	return ""
+}
+
+func (in Input) urlIsOld() bool { return in.State.Now.Sub(in.Current.Staged) > maxURLAge }
+
+func (in Input) stageAgain() Step {
+	in.Report.URL = ""
+	return in.enter(in.Current.Phase, "Preparing the snapshot again, because its URL may expire")
 }
 
 // blocker explains why the new Machine could not be created or would not be the only controller, or returns "".
@@ -241,6 +276,8 @@ func (in Input) prepare() Step {
 	switch backup := in.backup(); {
 	case in.blocker() != "":
 		return wait(in.blocker())
+	case in.NodesErr != nil:
+		return in.end(controlplanev1.RestoreFailedReason, "cannot check the versions of the workers: "+limits.Line(in.NodesErr.Error()))
 	case in.Current.Mode != controlplanev1.RestoreModeRollback:
 		return in.enter(Fencing, "Replacing any existing controllers")
 	case in.Current.Phase == Checking:
@@ -273,6 +310,8 @@ func (in Input) fence() Step {
 		return in.requestBackup()
 	case !in.committed() && in.blocker() != "":
 		return wait(in.blocker())
+	case !in.committed() && in.urlIsOld():
+		return in.stageAgain()
 	}
 	return Step{Kind: Fence, Message: "Deleting Machines " + strings.Join(in.unreleased(), ", ")}
 }
@@ -304,11 +343,13 @@ func (in Input) create() Step {
 		return wait("The old controllers still respond although they have no Machines; see " + docs.MachinesFencing)
 	case in.blocker() != "":
 		return wait(in.blocker())
+	case in.urlIsOld():
+		return in.stageAgain()
 	case in.Current.Phase != Creating:
 		return in.enter(Creating, "No old controller remains")
 	}
 	return execute(decide.Action{
-		Kind: decide.Create, Machine: name, Role: state.Restoring, FailureDomain: cmp.Or(in.State.FailureDomains...),
+		Kind: decide.Create, Machine: name, Role: state.Restoring, FailureDomain: in.Current.FailureDomain,
 		Message: "Creating Machine " + name + " to restore snapshot " + in.Current.From.Snapshot,
 	})
 }
@@ -317,6 +358,8 @@ func (in Input) awaitController() Step {
 	switch name, m := in.Current.Machine, in.State.Machine(in.Current.Machine); {
 	case m == nil || m.IsPartial():
 		return in.end(controlplanev1.RestoreFailedReason, "Machine "+name+" was deleted before it served the snapshot"+retryAdvice)
+	case in.State.Reachable && m.IsHealthy() && in.NodesErr != nil:
+		return in.end(controlplanev1.RestoredReason, "Cannot compare the Machines with the Nodes: "+limits.Line(in.NodesErr.Error()))
 	case in.State.Reachable && m.IsHealthy():
 		return in.end(controlplanev1.RestoredReason, in.Inventory.Mismatches())
 	case in.State.JoinTimeLeft(m) <= 0:

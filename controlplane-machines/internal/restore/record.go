@@ -67,10 +67,13 @@ type Operation struct {
 	// Started is the start of the restore, and BackupSince the earliest start of the backup that can undo it.
 	Started     time.Time `json:"started"`
 	BackupSince time.Time `json:"backupSince,omitzero"`
+	// Staged is when the URL of the prepared copy was received.
+	Staged time.Time `json:"staged,omitzero"`
 	// Old names the only Machines that the restore may delete.
 	Old []string `json:"old,omitempty"`
 	// Machine is the name of the new Machine. It also identifies the Jobs and the prepared copy.
-	Machine string `json:"machine"`
+	Machine       string `json:"machine"`
+	FailureDomain string `json:"failureDomain,omitempty"`
 }
 
 // Format returns the stored format of a [Record].

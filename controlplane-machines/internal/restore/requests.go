@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/rollback"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
@@ -98,7 +100,7 @@ func (in Input) evaluate(object *controlplanev1.K0sRestore) Step {
 	}
 	switch cause := in.skipCause(object); {
 	case in.Current.Active() && (cause == "" || in.Results.Active().Name == object.Name):
-		return in.end(controlplanev1.RestoreSkippedReason, "K0sRestore "+object.Name+" replaced the request")
+		return in.end(in.cancel("").Result, "K0sRestore "+object.Name+" replaced the request")
 	case cause != "":
 		result = result.Skipped(cause)
 		in.Results = in.Results.With(result)
@@ -112,8 +114,25 @@ func (in Input) evaluate(object *controlplanev1.K0sRestore) Step {
 
 func (in Input) start(op Operation) Step {
 	op.Secret, op.Started, op.Old, op.Machine = in.UID, records.Timestamp(in.State.Now), in.machines(), in.NewMachine
+	op.FailureDomain = in.failureDomain()
 	in.Record = Record{Results: in.Results, Current: op, Key: in.NewKey}
 	return in.enter(Checking, "Starting to restore snapshot "+op.From.Snapshot)
+}
+
+// failureDomain prefers the domain of a healthy controller, and then one without a lost controller. The choice among the
+// remaining domains varies, so that another attempt can avoid a failed one.
+func (in Input) failureDomain() string {
+	candidates := slices.Clone(in.State.FailureDomains)
+	for _, m := range in.State.Machines {
+		if in.State.Reachable && m.IsHealthy() && slices.Contains(in.State.FailureDomains, m.FailureDomain) {
+			return m.FailureDomain
+		}
+		candidates = slices.DeleteFunc(candidates, func(domain string) bool { return domain == m.FailureDomain })
+	}
+	if len(candidates) == 0 {
+		return cmp.Or(in.State.FailureDomains...)
+	}
+	return candidates[int64(crc32.ChecksumIEEE([]byte(in.NewMachine)))%int64(len(candidates))]
 }
 
 // startsFromSnapshot reports whether spec.restoreFrom applies, so that no empty cluster may be created.
@@ -147,9 +166,13 @@ func (in Input) Preview(object *controlplanev1.K0sRestore) []string {
 	}
 	backup := "Takes a backup first. Writes between its snapshot and the deletion of the controllers are in no backup"
 	if modeOf(object) == controlplanev1.RestoreModeControllersLost {
-		backup = "Takes no backup. If the disk of any controller survives, recover from that disk instead"
+		backup = "Takes no backup, and is skipped if the cluster responds. If the disk of any controller survives, recover from that disk instead"
 	}
-	return in.request(object).Warnings(in.State.Now, backup,
+	risk := "The new controller needs openssl and must be able to reach the bucket, which cannot be checked in advance"
+	if !slices.ContainsFunc(in.State.Machines, func(m state.Machine) bool { return m.WasMember && !m.IsOutdated() }) {
+		risk += ". No existing controller has run with the current spec; revert any change that is failing first"
+	}
+	return in.request(object).Warnings(in.State.Now, backup, risk,
 		"Deletes all controllers and their disks ("+cmp.Or(strings.Join(in.machines(), ", "), "no Machine is left")+
 			"). The API is unavailable until a new controller has started")
 }
@@ -177,12 +200,12 @@ func (in Input) Condition(object *controlplanev1.K0sRestore, progress string) co
 var errNotEvaluated = errors.New("the request was not evaluated")
 
 func describe(result catalog.Restore) string {
+	message, details := "Restored snapshot "+result.Snapshot, result.Cause
 	if result.Result != controlplanev1.RestoredReason {
-		return "Snapshot " + result.Snapshot + " was not restored: " + result.Cause
+		message, details = "Snapshot "+result.Snapshot+" was not restored: "+result.Cause, ""
 	}
-	message := "Restored snapshot " + result.Snapshot
-	if result.Undo != "" {
+	if result.Undo != "" && result.Result != controlplanev1.RestoreSkippedReason {
 		message += ". To undo the rollback, restore " + result.Undo
 	}
-	return strings.TrimSuffix(message+". "+result.Cause, ". ")
+	return strings.TrimSuffix(message+". "+details, ". ")
 }

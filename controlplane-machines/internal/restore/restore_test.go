@@ -3,6 +3,7 @@
 package restore_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -32,7 +33,7 @@ func fenced() restore.Record {
 		}},
 		Current: restore.Operation{
 			Phase: restore.Fencing, Secret: "secret", Mode: controlplanev1.RestoreModeRollback, Minor: 36,
-			Started: started, BackupSince: started, Old: []string{"old"}, Machine: "new",
+			Started: started, BackupSince: started, Old: []string{"old"}, Machine: "new", Staged: started, FailureDomain: "a",
 			From: controlplanev1.RestoreFromSpec{
 				Snapshot: "a.db", Certificates: "Restore", NewerSnapshots: "Block", SnapshotLocation: backupv1.SnapshotLocation{
 					ClaimName: "unused", KeySecretName: "unused",
@@ -58,7 +59,17 @@ func TestDecide_PublishesSnapshotOnlyAfterFencing(t *testing.T) {
 		"still respond":          func(in *restore.Input) { in.State.Reachable = true },
 		"have no Machine":        func(in *restore.Input) { in.State.Unclaimed = []state.Unclaimed{{Name: "other"}} },
 		"moved or restored":      func(in *restore.Input) { in.UID = "copy" },
-		"expired":                func(in *restore.Input) { in.State.Now = in.State.Now.Add(staged.URLValidity) },
+		"may expire":             func(in *restore.Input) { in.State.Now = in.State.Now.Add(time.Hour) },
+		"cannot download from minio.tools.svc": func(in *restore.Input) {
+			in.Report.URL, in.Job.Report.URL = "", "http://minio.tools.svc:9000/copy"
+		},
+		"Restored snapshot a.db. To undo the rollback, restore b.db. Cannot compare": func(in *restore.Input) {
+			in.Current.Phase, in.NodesErr, in.State.Reachable = restore.Starting, assert.AnError, true
+			in.State.Machines = []state.Machine{
+				{Name: "new", Parts: state.Parts{Machine: true}, Membership: state.Voting, Health: state.Healthy},
+			}
+		},
+		"ControllersLost. To undo the rollback, restore b.db": func(in *restore.Input) { in.Current.Phase = restore.Starting },
 		"did not cover": func(in *restore.Input) {
 			in.State.Machines = []state.Machine{{Name: "other", Parts: state.Parts{Machine: true}}}
 		},
@@ -71,5 +82,25 @@ func TestDecide_PublishesSnapshotOnlyAfterFencing(t *testing.T) {
 		step := restore.Decide(in)
 		assert.Contains(t, step.Message, message)
 		assert.Equal(t, message == proceeds, step.Record.Data()[staged.DownloadFormat().Key] != nil, message)
+	}
+}
+
+func TestDecide_SelectsWorkingFailureDomain(t *testing.T) {
+	t.Parallel()
+	for mode, want := range map[controlplanev1.RestoreMode]string{
+		controlplanev1.RestoreModeRollback: "a", controlplanev1.RestoreModeControllersLost: "b",
+	} {
+		in := restore.Input{
+			Params: desired.Params{Cluster: &clusterv1.Cluster{}, ControlPlane: &controlplanev1.K0sControlPlane{}},
+			Record: restore.Record{UID: "secret"}, Requests: []controlplanev1.K0sRestore{{Spec: controlplanev1.K0sRestoreSpec{Snapshot: "a.db", Mode: mode}}},
+			State: &state.State{
+				HasClusterUID: true, Etcd: state.Etcd{Managed: true}, FailureDomains: []string{"a", "b"},
+				Reachable: mode == controlplanev1.RestoreModeRollback,
+				Machines:  []state.Machine{{FailureDomain: "a", Membership: state.Voting, Health: state.Healthy}},
+			},
+		}
+		in.ControlPlane.Spec.Backup.Bucket.URL = "s3://a"
+		_, in.Requests[0].Spec.Confirmation, _ = strings.Cut(strings.Join(in.Preview(&in.Requests[0]), ""), "spec.confirmation to ")
+		assert.Equal(t, want, restore.Decide(in).Record.Current.FailureDomain)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/restore"
@@ -17,32 +16,13 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/staged"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
+	"github.com/k0smotron/k0smotron/shared/preview"
 )
 
 // +kubebuilder:webhook:path=/validate-controlplane-cluster-x-k8s-io-v1beta2-k0srestore,mutating=false,failurePolicy=ignore,sideEffects=None,groups=controlplane.cluster.x-k8s.io,resources=k0srestores,verbs=create,versions=v1beta2,name=validate.k0srestore.controlplane.cluster.x-k8s.io,admissionReviewVersions=v1
 
-// RestorePreview describes the effects of a K0sRestore. As a validator it only warns, because tools must be able to
-// create a finished request again, and the controller checks the confirmation.
-type RestorePreview func(context.Context, *controlplanev1.K0sRestore) ([]string, error)
-
-// ValidateCreate returns the preview.
-func (p RestorePreview) ValidateCreate(ctx context.Context, request *controlplanev1.K0sRestore) (admission.Warnings, error) {
-	warnings, err := p(ctx, request)
-	if err != nil {
-		warnings = []string{"This request cannot run now: " + err.Error()}
-	}
-	return warnings, nil
-}
-
-// ValidateUpdate is not called, because the spec is immutable.
-func (RestorePreview) ValidateUpdate(_ context.Context, _, _ *controlplanev1.K0sRestore) (admission.Warnings, error) {
-	return nil, nil
-}
-
-// ValidateDelete is not called.
-func (RestorePreview) ValidateDelete(context.Context, *controlplanev1.K0sRestore) (admission.Warnings, error) {
-	return nil, nil
-}
+// RestorePreview describes a K0sRestore in a dry run.
+type RestorePreview = preview.Request[*controlplanev1.K0sRestore]
 
 // remainingVersions returns the running versions, or none if a restore is going to replace them with the target.
 func (c ControlPlane) remainingVersions(
