@@ -57,7 +57,9 @@ type Maintenance struct {
 	Usage Usage `json:"usage,omitzero"`
 	// Defragmented lists the Nodes whose member was defragmented.
 	Defragmented []string `json:"defragmented,omitempty"`
-	// Problem describes a failure or an active alarm.
+	// Alarm is AlarmNoSpace, AlarmCorrupt or empty.
+	Alarm string `json:"alarm,omitempty"`
+	// Problem describes a failure.
 	Problem string `json:"problem,omitempty"`
 }
 

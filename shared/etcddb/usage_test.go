@@ -61,5 +61,6 @@ func TestMaintenance_Format(t *testing.T) {
 	t.Parallel()
 	testenv.GoldenRecord(t, etcddb.MaintenanceFormat(), etcddb.Maintenance{
 		Usage: etcddb.Usage{File: 2, InUse: 1, Quota: 3}, Defragmented: []string{"a"}, Problem: "b is unreachable",
+		Alarm: etcddb.AlarmNoSpace,
 	})
 }

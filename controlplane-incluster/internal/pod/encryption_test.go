@@ -44,6 +44,7 @@ func TestSnapshot_ContainsNoPlainTextAfterAPurge(t *testing.T) {
 	require.NoError(t, err)
 	leaks := func() (found []bool) {
 		require.NoError(t, s.Take(t.Context(), config))
+		require.NoError(t, etcdsnapshot.CheckRecord(s.Work, s.Prefix))
 		content, err := os.ReadFile(filepath.Join(dir, etcdsnapshot.File))
 		require.NoError(t, err)
 		encode := base64.StdEncoding.AppendEncode
@@ -58,7 +59,8 @@ func TestSnapshot_ContainsNoPlainTextAfterAPurge(t *testing.T) {
 
 	_, err = member.Client.Put(t.Context(), "/tiger/secrets/a/b", "k8s:enc:secretbox:v1:"+keys.WriteKey+":...")
 	require.NoError(t, err)
-	require.ErrorContains(t, s.Take(t.Context(), config), "would lack the encryption key")
+	require.NoError(t, s.Take(t.Context(), config))
+	require.ErrorContains(t, etcdsnapshot.CheckRecord(s.Work, s.Prefix), "would lack the encryption key")
 	require.ErrorContains(t, rewrite.Purge(t.Context(), []*clientv3.Client{member.Client, member.Client}), "members are ready")
 	require.NoError(t, rewrite.Purge(t.Context(), []*clientv3.Client{member.Client}))
 	key, _ := age.GenerateX25519Identity()

@@ -88,6 +88,7 @@ func (v *Verifier) Check(ctx context.Context) error {
 		return err
 	}
 	for _, check := range []func(context.Context) error{
+		func(context.Context) error { return etcdsnapshot.CheckRecord(v.Work, v.Prefix) },
 		v.waitForAPIServer, func(ctx context.Context) error { return v.compareKeyCount(ctx, info) },
 		func(context.Context) error { return v.listStored(info) }, v.readAll,
 	} {

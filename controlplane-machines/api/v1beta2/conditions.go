@@ -82,6 +82,8 @@ const (
 	NotInitializedReason = "NotInitialized"
 	// HealthyReason means that every member or component is healthy.
 	HealthyReason = "Healthy"
+	// NearlyFullReason means that etcd is healthy, but its database is approaching the quota.
+	NearlyFullReason = "NearlyFull"
 	// NotHealthyReason means that a member or component was observed to be unhealthy.
 	NotHealthyReason = "NotHealthy"
 	// ComponentNotRunningReason means that the scheduler or the controller manager has stopped or keeps exiting.

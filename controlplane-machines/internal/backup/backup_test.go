@@ -24,6 +24,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/command"
+	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/etcddb"
 	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -131,5 +133,22 @@ func TestJobs_PassFlagsOfTheirCommands(t *testing.T) {
 		if args := slices.Concat(c.Command, c.Args); args[0] == "/manager" {
 			assert.ErrorContains(t, pod.Commands().Run(t.Context(), args[1:]), "copied from another namespace", c.Name)
 		}
+	}
+}
+
+func TestWithDatabase_FollowsMeasurements(t *testing.T) {
+	t.Parallel()
+	s := newSource(t, bucketSpec)
+	for _, step := range []struct {
+		used        int64
+		alarm, want string
+	}{
+		{79, "", "Healthy"}, {80, "", "NearlyFull"}, {77, "", "NearlyFull"}, {99, etcddb.AlarmNoSpace, "NotHealthy"},
+		{0, "", "NotHealthy"}, // No member has responded.
+		{9, "", "Healthy"}, {9, etcddb.AlarmCorrupt, "NotHealthy"},
+	} {
+		usage := etcddb.Usage{File: step.used, InUse: step.used, Quota: 100}
+		s.Catalog.Database.Update("1", etcddb.Maintenance{Usage: usage, Alarm: step.alarm})
+		assert.Equal(t, step.want, s.WithDatabase(conditions.True("Healthy", "")).Reason, step)
 	}
 }

@@ -15,7 +15,6 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/k0smotron/k0smotron/shared/backup/catalog"
@@ -33,8 +32,10 @@ import (
 
 const (
 	volumeAccess, accessPath = "access", "/access"
+	// The containers that parse the snapshot can write only to this volume, which no container with credentials reads.
+	volumeRestored, restoredPath = "restored", "/restored"
 	// etcdSocket keeps the restored data off the network.
-	etcdSocket = "unix://" + steps.WorkPath + "/etcd.sock"
+	etcdSocket = "unix://" + restoredPath + "/etcd.sock"
 	// jobNameLimit leaves room for the hash and the suffix of the pod name.
 	jobNameLimit = 46
 	// user is the nonroot user of the provider image.
@@ -109,25 +110,30 @@ func (s *Source) backupJob(run catalog.Run) *batchv1.Job {
 	snapshot := s.etcdStep(steps.ContainerSnapshot, steps.WorkMounts(),
 		"--prefix="+s.Prefix(), "--dir="+s.Dir(), "--volume="+steps.SnapshotsPath, "--work="+steps.WorkPath)
 	access := s.accessVolume(pki.Purposes()...)
-	if len(s.identity().EncryptionKeys) > 0 { // The keys are required, or the CAs would be stored in plain text.
+	if len(s.identity().EncryptionKeys) > 0 { // Not optional: a restore needs the keys.
 		keys := &corev1.SecretProjection{}
 		keys.Name = encryption.SecretName(s.Cluster.Name)
 		access.Projected.Sources = append(access.Projected.Sources, corev1.VolumeProjection{Secret: keys})
-		snapshot = steps.WithAgeKeys(snapshot, settings.AgeSecretName())
 	}
+	snapshot = steps.WithAgeKeys(snapshot, settings.AgeSecretName())
 	all := append([]corev1.Container{s.etcdStep(steps.ContainerMaintain, nil, "--defragment=false")},
 		s.Steps().Transfer(settings.Bucket, steps.Retention(settings), snapshot, s.verification())...)
+	mark := &all[len(all)-1]
+	mark.Args = append(mark.Args, "--require-signed-url")
 	return s.Job(runs.Role, run.ID, steps.BackupTimeout, &corev1.PodSpec{
 		ServiceAccountName: settings.ServiceAccount, InitContainers: slices.Clip(all[:len(all)-1]), Containers: all[len(all)-1:],
-		Volumes: append(steps.Volumes(settings.SnapshotLocation), steps.EmptyDir(steps.VolumeWork), access),
+		Volumes: append(steps.Volumes(settings.SnapshotLocation), steps.EmptyDir(steps.VolumeWork), steps.EmptyDir(volumeRestored), access),
 	})
 }
 
 // verification restores the snapshot, which checks its hash, and reads it through a temporary etcd.
 func (s *Source) verification() []corev1.Container {
-	const dataDir = "--data-dir=" + steps.WorkPath + "/data"
+	const dataDir = "--data-dir=" + restoredPath + "/data"
 	b, usage := s.Steps(), s.Catalog.Database.Usage
-	mounts := []corev1.VolumeMount{steps.ReadOnlySnapshots(), {Name: steps.VolumeWork, MountPath: steps.WorkPath}}
+	mounts := []corev1.VolumeMount{
+		steps.ReadOnlySnapshots(), {Name: steps.VolumeWork, MountPath: steps.WorkPath, ReadOnly: true},
+		{Name: volumeRestored, MountPath: restoredPath},
+	}
 	server := b.Step("etcd", mounts, dataDir, "--listen-client-urls="+etcdSocket, "--enable-grpc-gateway=false",
 		"--advertise-client-urls=http://127.0.0.1:2379", "--listen-peer-urls=http://127.0.0.1:2380", "--log-level=warn")
 	server.Image, server.Command, server.RestartPolicy = b.EtcdImage, []string{"etcd"}, new(corev1.ContainerRestartPolicyAlways)
@@ -169,6 +175,5 @@ func (s *Source) accessVolume(purposes ...pki.Purpose) corev1.Volume {
 // Prefix returns the key prefix of the API server in etcd.
 func (s *Source) Prefix() string {
 	document, _ := k0sconfig.Parse(s.ControlPlane.Spec.K0sConfigSpec.K0s.Raw) // Verification fails with a wrong prefix.
-	prefix, _, _ := unstructured.NestedString(document, "spec", "api", "extraArgs", "etcd-prefix")
-	return path.Join("/", cmp.Or(prefix, "registry"))
+	return path.Join("/", cmp.Or(k0sconfig.Flags(document, "api")["etcd-prefix"], "registry"))
 }

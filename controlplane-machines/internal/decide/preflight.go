@@ -258,6 +258,9 @@ func requireNoBlockers(p *plan) *Action {
 	case p.intent == noChange || p.intent == removeMachine && len(p.machines) > p.Replicas:
 	case len(blockers) > 0:
 		return p.wait(ReasonCreationBlocked, "Cannot create or replace Machines: "+strings.Join(blockers, "; "))
+	case p.UpgradeBlocker != "" && len(p.machines) < p.Replicas:
+		return p.wait(rollback.WaitingForBackupReason,
+			"A Machine is missing; to create it before the upgrade, revert spec.version. "+p.UpgradeBlocker)
 	case p.UpgradeBlocker != "":
 		return p.wait(rollback.WaitingForBackupReason, p.UpgradeBlocker)
 	}

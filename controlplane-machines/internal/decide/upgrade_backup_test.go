@@ -65,3 +65,10 @@ func TestSimulation_MinorUpgradeWaitsForBackup(t *testing.T) {
 		}
 	}
 }
+
+func TestDecide_AdvisesRevertIfUpgradeBlocksRepair(t *testing.T) {
+	t.Parallel()
+	s := healthyState(2, withReplicas(3), allOutdated)
+	s.UpgradeBlocker = "waiting"
+	assert.Contains(t, decide.Decide(&s).Message, "revert spec.version")
+}

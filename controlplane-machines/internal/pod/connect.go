@@ -32,6 +32,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/portforward"
+	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
 // etcd accepts clients only on the loopback address of its machine. A container runtime forwards the ports of a pod with
@@ -53,6 +54,7 @@ type cluster struct {
 	kubeconfig, storage string
 	nodes               []string
 
+	direct    *workload.Direct
 	api       *corev1client.CoreV1Client
 	forwarder portforward.Dialer
 	etcdTLS   *tls.Config
@@ -103,8 +105,11 @@ func (c *cluster) loadKubeconfig(text []byte) error {
 	if config.BearerToken != "" {
 		c.forwarder.Header.Set("Authorization", "Bearer "+config.BearerToken)
 	}
-	if c.forwarder.TLS, err = rest.TLSConfigFor(config); err == nil {
-		c.api, err = corev1client.NewForConfig(config)
+	if c.forwarder.TLS, err = rest.TLSConfigFor(config); err != nil {
+		return err
+	}
+	if c.direct, err = workload.NewDirect(text, workload.DirectOptions{Proxy: http.ProxyFromEnvironment}); err == nil {
+		c.api, err = corev1client.NewForConfigAndClient(c.direct.Transport())
 	}
 	return err
 }

@@ -116,8 +116,6 @@ func (m *maintainer) measure(ctx context.Context, one *member) error {
 	if status.DbSize > m.result.Usage.File {
 		m.result.Usage = maintenance.UsageOf(status)
 	}
-	if alarm := maintenance.AlarmOf(status); alarm != "" {
-		return fmt.Errorf("etcd rejects writes because it has raised the %s alarm", alarm)
-	}
+	m.result.Alarm = cmp.Or(m.result.Alarm, maintenance.AlarmOf(status))
 	return nil
 }

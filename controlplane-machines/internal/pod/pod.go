@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package pod implements the subcommands that run in the backup and check Jobs of a control plane on Machines.
+// Package pod implements the subcommands that run in the backup and check Jobs of a control plane on Machines. The
+// manager uses their connection to etcd for [Access.Purge].
 package pod
 
 import (

@@ -22,6 +22,7 @@ import (
 	"testing"
 	"time"
 
+	"filippo.io/age"
 	"github.com/gorilla/websocket"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -193,7 +194,6 @@ func (e *environment) fill(size int64) (revision int64, err error) {
 }
 
 func TestSnapshot_PassesThroughPortForwarding(t *testing.T) {
-	t.Parallel()
 	e := newEnvironment(t, 1)
 	take := func(storage string, nodes ...string) error {
 		return e.run(steps.ContainerSnapshot, nodes, "--storage="+storage, "--prefix=/registry", "--dir=a", "--label=", "--volume="+e.dir, "--work="+e.dir)
@@ -201,7 +201,18 @@ func TestSnapshot_PassesThroughPortForwarding(t *testing.T) {
 	require.ErrorContains(t, take("lion", e.nodes...), "another cluster responds")
 	require.ErrorContains(t, take("tiger", "bare"), "no pod with hostNetwork")
 	require.ErrorContains(t, take("tiger", "127.0.0.1:1"), "status 502")
-	require.NoError(t, take("tiger", "bare", e.nodes[0]))
+	for version := range 2 { // Only a new age key rewrites the record.
+		key, err := age.GenerateX25519Identity()
+		require.NoError(t, err)
+		t.Setenv(snapshots.EnvEncryptionKey, key.String()+"\n"+os.Getenv(snapshots.EnvEncryptionKey))
+		require.NoError(t, errors.Join(take("tiger", "bare", e.nodes[0]), take("tiger", e.nodes[0])))
+		found, err := e.etcd.Get(t.Context(), snapshots.RecordKey)
+		require.NoError(t, err)
+		assert.EqualValues(t, version+1, found.Kvs[0].Version)
+		stored, err := snapshots.RecordFormat().Decode(string(found.Kvs[0].Value))
+		require.NoError(t, err)
+		assert.Empty(t, stored.Pairs, "the CAs must be encrypted")
+	}
 	require.NoError(t, etcdsnapshot.CheckCluster(filepath.Join(e.dir, etcdsnapshot.File), "tiger"))
 
 	verify := func(prefix, storage string) error {
@@ -213,6 +224,8 @@ func TestSnapshot_PassesThroughPortForwarding(t *testing.T) {
 	require.ErrorContains(t, verify("/other", "tiger"), "no kube-system namespace")
 	require.NoError(t, snapshots.Info{Keys: 3}.Write(e.dir))
 	require.ErrorContains(t, verify("/registry", "tiger"), "has 2 keys")
+	require.NoError(t, snapshots.Info{Keys: 2, RecordHash: "other"}.Write(e.dir))
+	require.ErrorContains(t, verify("/registry", "tiger"), "changed the key")
 }
 
 func TestMaintain_DefragmentsOnlyWhileAllMembersRespond(t *testing.T) {

@@ -5,15 +5,11 @@ package pod
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"net/http"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/k0smotron/k0smotron/shared/encryption/rewrite"
 	"github.com/k0smotron/k0smotron/shared/pki"
-	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
 // Access describes how the manager itself reaches the etcd members of a cluster.
@@ -26,15 +22,11 @@ type Access struct {
 // Purge runs [rewrite.Purge]. Unlike a Job, the manager serves other clusters too, so all responses are limited.
 func (a Access) Purge(ctx context.Context) error {
 	c := &cluster{}
-	direct, err := workload.NewDirect(a.Kubeconfig, workload.DirectOptions{Proxy: http.ProxyFromEnvironment})
-	if err := cmp.Or(err, c.loadKubeconfig(a.Kubeconfig), c.issueCertificate(a.EtcdCA)); err != nil {
+	if err := cmp.Or(c.loadKubeconfig(a.Kubeconfig), c.issueCertificate(a.EtcdCA)); err != nil {
 		return err
 	}
-	defer direct.Close()
+	defer c.direct.Close()
 	c.forwarder.Limit = 256 << 10
-	if c.api, err = corev1client.NewForConfigAndClient(direct.Transport()); err != nil {
-		return fmt.Errorf("connecting to the workload cluster: %w", err)
-	}
 	members := make([]*clientv3.Client, 0, len(a.Nodes))
 	defer func() {
 		for _, member := range members {

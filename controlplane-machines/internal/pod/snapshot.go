@@ -26,7 +26,7 @@ import (
 const verifyTimeout = 15 * time.Minute
 
 func snapshotCommand(flags *pflag.FlagSet) func(context.Context) error {
-	c, s := &cluster{}, &etcdsnapshot.Snapshotter{Clock: clock.RealClock{}}
+	c, s := &cluster{}, &etcdsnapshot.Snapshotter{Clock: clock.RealClock{}, AlwaysSeal: true}
 	c.addFlags(flags)
 	s.AddFlags(flags)
 	return func(ctx context.Context) error {
@@ -39,7 +39,10 @@ func snapshotCommand(flags *pflag.FlagSet) func(context.Context) error {
 			var m *member
 			if m, err = c.connect(ctx, node); err == nil {
 				_ = m.Client.Close()
-				return s.Take(ctx, m.config)
+				err = s.Take(ctx, m.config)
+			}
+			if err == nil {
+				return nil
 			}
 			klog.FromContext(ctx).Info("Skipping etcd member", "node", node, "err", err.Error())
 		}
@@ -64,7 +67,8 @@ func verifyCommand(flags *pflag.FlagSet) func(context.Context) error {
 		defer func() { _ = restored.Close() }()
 		ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 		defer cancel()
-		return cmp.Or(checkIdentity(ctx, restored, *prefix, *storage), etcdsnapshot.CheckKeyCount(ctx, restored, info))
+		return cmp.Or(checkIdentity(ctx, restored, *prefix, *storage), etcdsnapshot.CheckKeyCount(ctx, restored, info),
+			etcdsnapshot.CheckRecord(*work, *prefix))
 	}
 }
 

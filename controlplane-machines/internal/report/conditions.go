@@ -183,6 +183,9 @@ func (in Input) etcdClusterHealthy() conditions.Result {
 	for i := range in.State.OrphanedMembers {
 		found.addOrphanedMember(&in.State.OrphanedMembers[i])
 	}
+	if in.Backups != nil {
+		return in.Backups.WithDatabase(found.summarizeHealth(in))
+	}
 	return found.summarizeHealth(in)
 }
 

@@ -34,9 +34,10 @@ var envVarName = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
 type options struct {
 	url, credentials, volume, work, snapshot, dir, report string
 
-	retention snapshots.Retention
-	timeout   time.Duration
-	staging   Staging
+	retention        snapshots.Retention
+	timeout          time.Duration
+	staging          Staging
+	requireSignedURL bool
 }
 
 func (o *options) parse(name string, args []string) error {
@@ -55,6 +56,7 @@ func (o *options) parse(name string, args []string) error {
 	flags.StringVar(&o.staging.Copy, "copy", "", "Name of the copy that a machine downloads.")
 	flags.StringVar(&o.staging.Target.Storage, "storage", "", "Required UID of the kube-system namespace; empty accepts any UID.")
 	flags.StringVar(&o.staging.Target.Prefix, "prefix", "", "Required etcd key prefix.")
+	flags.BoolVar(&o.requireSignedURL, "require-signed-url", false, "Verify that a machine could download from the bucket.")
 	return flags.Parse(args)
 }
 
@@ -94,6 +96,9 @@ func Run(ctx context.Context, args []string) error {
 		return store.Download(ctx, o.volume, o.snapshot)
 	}
 	info, err := snapshots.ReadInfo(o.work)
+	if err == nil && o.requireSignedURL {
+		err = store.CheckSignedURL(ctx, info.Name)
+	}
 	switch {
 	case err != nil:
 		return err

@@ -13,7 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 
@@ -76,23 +75,14 @@ func (s *Store) putCopy(ctx context.Context, in Staging) (string, error) {
 }
 
 func checkDownload(ctx context.Context, report staged.Report) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, report.URL, nil)
-	if err != nil {
-		return errors.New("the URL is invalid")
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return errors.Unwrap(err) // The outer error contains the signature.
-	}
-	defer func() { _ = response.Body.Close() }()
-	hash := sha256.New()
-	if _, err := io.Copy(hash, response.Body); err != nil {
+	return fetch(ctx, report.URL, func(content io.Reader) error {
+		hash := sha256.New()
+		_, err := io.Copy(hash, content)
+		if err == nil && hex.EncodeToString(hash.Sum(nil)) != report.SHA256 {
+			return errors.New("the response differs from the uploaded file")
+		}
 		return err
-	}
-	if hex.EncodeToString(hash.Sum(nil)) != report.SHA256 {
-		return fmt.Errorf("the response (%s) differs from the uploaded file", response.Status)
-	}
-	return nil
+	})
 }
 
 // Unstage deletes a copy, if it exists.

@@ -172,3 +172,9 @@ func TestStoredLayout(t *testing.T) {
 	}
 	testenv.Golden(t, "testdata/layout.txt", layout)
 }
+
+func TestCheckSignedURL_RejectsBucketThatCannotSign(t *testing.T) {
+	t.Parallel()
+	err := newStore(t, memblob.OpenBucket(nil), newKey(t)).CheckSignedURL(t.Context(), nameAt(1))
+	assert.ErrorContains(t, err, "a restore would fail")
+}

@@ -48,8 +48,19 @@ type Catalog struct {
 // Database is the last known size of the database.
 type Database struct {
 	Usage etcddb.Usage `json:"usage,omitzero"`
+	// Alarm is the active alarm of etcd, and FullPercent the result of [etcddb.Usage.FullPercent].
+	Alarm       string `json:"alarm,omitempty"`
+	FullPercent int    `json:"fullPercent,omitempty"`
 	// Run is the ID of the last run whose maintenance was reported.
 	Run string `json:"run"`
+}
+
+// Update stores the result of a run. The last known values are retained if no member has responded, so that an alert
+// does not clear when a full database takes the cluster down.
+func (d *Database) Update(run string, result etcddb.Maintenance) {
+	if d.Run = run; result.Usage.File > 0 {
+		d.Usage, d.Alarm, d.FullPercent = result.Usage, result.Alarm, result.Usage.FullPercent(d.FullPercent)
+	}
 }
 
 // Destination is a directory in a volume or bucket.

@@ -50,7 +50,7 @@ func TestFormats(t *testing.T) {
 	testenv.GoldenRecord(t, catalog.Format(), catalog.Catalog{
 		Destination: destination, Entries: []catalog.Entry{entry}, Run: run, Runs: 2, Aborted: run, Waiting: "cause",
 		Check: catalog.Check{Fingerprint: "a", Confirmed: true, Time: now, Problem: "b"}, Schedule: daily,
-		Database: catalog.Database{Usage: etcddb.Usage{File: 2, InUse: 1, Quota: 3}, Run: "1"},
+		Database: catalog.Database{Usage: etcddb.Usage{File: 2, InUse: 1, Quota: 3}, Run: "1", Alarm: "a", FullPercent: 80},
 	})
 	testenv.GoldenRecord(t, catalog.ResultsFormat(), catalog.Results{Backup: entry, Restores: catalog.Restores{
 		{

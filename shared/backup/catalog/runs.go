@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// checkRetryInterval applies after a failed check.
+	// checkRetryInterval applies after a failed check, and during an etcd alarm.
 	checkRetryInterval = 5 * time.Minute
 	// Within a namespace, requested backups go first, then scheduled backups, then retries and checks.
 	scheduledDelay, backgroundDelay = 30 * time.Minute, 45 * time.Minute
@@ -32,7 +32,7 @@ func GeneratedName(cluster string, taken time.Time) string {
 
 // CheckDue reports whether the destination should be listed again.
 func (c *Catalog) CheckDue(interval time.Duration, now time.Time) bool {
-	if c.Check.Problem != "" {
+	if c.Check.Problem != "" || c.Database.Alarm != "" {
 		interval = min(interval, checkRetryInterval)
 	}
 	return now.Sub(c.Check.Time.Time) >= interval

@@ -4,10 +4,14 @@ package etcdsnapshot
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"reflect"
 	"slices"
 
 	"go.etcd.io/bbolt"
@@ -19,7 +23,7 @@ import (
 
 // seal adds the encryption keys to the record and encrypts it. Admission only permits a location without an age key
 // after encryption was disabled.
-func (s *Snapshotter) seal(cluster snapshots.Record) (snapshots.Record, error) {
+func (s *Snapshotter) seal(cluster, stored snapshots.Record) (snapshots.Record, error) {
 	files, err := os.ReadDir(s.PKI)
 	contents := map[string][]byte{}
 	for _, file := range files {
@@ -30,15 +34,36 @@ func (s *Snapshotter) seal(cluster snapshots.Record) (snapshots.Record, error) {
 	if err != nil {
 		return snapshots.Record{}, fmt.Errorf("reading the encryption keys: %w", err)
 	}
-	if len(contents) == 0 || s.AgeKeys == "" {
+	if len(contents) == 0 && !s.AlwaysSeal || s.AgeKeys == "" {
 		return cluster, nil
 	}
 	cluster.Keys = encryption.KeysIn(contents)
-	return cluster.Seal(s.AgeKeys)
+	sealed, err := cluster.Seal(s.AgeKeys)
+	if err == nil && s.opensTo(stored.Sealed, cluster) {
+		sealed.Sealed = stored.Sealed // Each encryption has another result.
+	}
+	return sealed, err
 }
 
-// checkKeys returns an error unless the record in a snapshot has the key of every Secret in it.
-func checkKeys(file, prefix string) error {
+// opensTo reports whether the current age key decrypts sealed to the keys of cluster.
+func (s *Snapshotter) opensTo(sealed []byte, cluster snapshots.Record) bool {
+	keys, err := snapshots.ParseAgeKeys(s.AgeKeys)
+	if err != nil {
+		return false
+	}
+	opened, err := snapshots.Record{Sealed: sealed}.OpenWith(keys.Identities[:1])
+	return err == nil && reflect.DeepEqual(opened.Pairs, cluster.Pairs) && maps.EqualFunc(opened.Keys, cluster.Keys, bytes.Equal)
+}
+
+func hashOf(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(text))) }
+
+// CheckRecord returns an error unless the snapshot in the work directory contains the record that [Snapshotter.Take] has
+// stored, and that record has the key of every Secret.
+func CheckRecord(work, prefix string) error {
+	info, err := snapshots.ReadInfo(work)
+	if err != nil {
+		return err
+	}
 	secrets, used, stored := []byte(path.Join("/", prefix, "secrets")+"/"), map[string]string{}, ""
 	replay := func(_, value []byte) error {
 		pair := mvccpb.KeyValue{}
@@ -53,8 +78,11 @@ func checkKeys(file, prefix string) error {
 		}
 		return err
 	}
-	if err := ViewKeys(file, func(keys *bbolt.Bucket) error { return keys.ForEach(replay) }); err != nil {
+	if err := ViewKeys(filepath.Join(work, File), func(keys *bbolt.Bucket) error { return keys.ForEach(replay) }); err != nil {
 		return fmt.Errorf("reading the snapshot: %w", err)
+	}
+	if hashOf(stored) != info.RecordHash {
+		return errors.New("another etcd client changed the key " + snapshots.RecordKey + " during the backup")
 	}
 	cluster, err := snapshots.RecordFormat().Decode(stored)
 	for _, key := range used {

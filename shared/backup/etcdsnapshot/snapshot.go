@@ -49,6 +49,8 @@ type Snapshotter struct {
 	Label string
 	// AgeKeys seal the record if PKI also contains encryption keys.
 	AgeKeys string
+	// AlwaysSeal encrypts the CAs in the record even if the cluster has no encryption keys.
+	AlwaysSeal bool
 	// Clock provides the timestamp in snapshot names.
 	Clock clock.PassiveClock
 }
@@ -92,9 +94,6 @@ func (s *Snapshotter) save(ctx context.Context, config clientv3.Config, path str
 	if _, err := snapshot.SaveWithVersion(ctx, zap.NewNop(), config, local); err != nil {
 		return 0, fmt.Errorf("taking a snapshot: %w", err)
 	}
-	if err := checkKeys(local, s.Prefix); err != nil {
-		return 0, err
-	}
 	size, err := copyAtomically(local, path)
 	if err != nil {
 		return 0, fmt.Errorf("storing the snapshot: %w", err)
@@ -134,39 +133,48 @@ func (s *Snapshotter) prepare(ctx context.Context, config clientv3.Config) (snap
 	defer func() { _ = client.Close() }()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	if err := s.record(ctx, client); err != nil {
-		return snapshots.Info{}, err
+	text, err := s.storeRecord(ctx, client)
+	if err != nil {
+		return snapshots.Info{}, fmt.Errorf("storing the cluster record in etcd: %w", err)
 	}
-	return count(ctx, client, 0)
+	info, err := count(ctx, client, 0)
+	info.RecordHash = hashOf(text)
+	return info, err
 }
 
-func (s *Snapshotter) record(ctx context.Context, client clientv3.KV) error {
+// storeRecord returns the text in etcd. It does not rewrite an unchanged record, because a full database rejects writes.
+func (s *Snapshotter) storeRecord(ctx context.Context, client clientv3.KV) (string, error) {
+	found, err := client.Get(ctx, snapshots.RecordKey)
+	if err != nil {
+		return "", err
+	}
+	before := ""
+	for _, pair := range found.Kvs {
+		before = string(pair.Value)
+	}
+	stored, err := snapshots.RecordFormat().Decode(before)
+	if err := record.IgnoreMalformed(err); err != nil {
+		return "", err
+	}
+	cluster, err := s.newRecord(stored)
+	text := snapshots.RecordFormat().Encode(cluster)
+	if err == nil && text != before {
+		_, err = client.Put(ctx, snapshots.RecordKey, text)
+	}
+	return text, err
+}
+
+func (s *Snapshotter) newRecord(stored snapshots.Record) (_ snapshots.Record, err error) {
 	cluster := snapshots.Record{Storage: s.Storage, Prefix: s.Prefix, Pairs: map[pki.Purpose]pki.Pair{}}
-	var err error
 	for _, purpose := range pki.Purposes() {
 		if purpose == pki.EtcdCA {
 			continue
 		}
 		if cluster.Pairs[purpose], err = ReadPair(s.PKI, purpose); err != nil {
-			return err
+			return snapshots.Record{}, err
 		}
 	}
-	if cluster, err = s.seal(cluster); err != nil {
-		return err
-	}
-	text := snapshots.RecordFormat().Encode(cluster)
-	stored, err := client.Get(ctx, snapshots.RecordKey)
-	if err == nil && len(stored.Kvs) > 0 {
-		_, err = snapshots.RecordFormat().Decode(string(stored.Kvs[0].Value))
-		err = record.IgnoreMalformed(err)
-	}
-	if err == nil && (len(stored.Kvs) == 0 || string(stored.Kvs[0].Value) != text) {
-		_, err = client.Put(ctx, snapshots.RecordKey, text)
-	}
-	if err != nil {
-		return fmt.Errorf("storing the cluster record in etcd: %w", err)
-	}
-	return nil
+	return s.seal(cluster, stored)
 }
 
 // count counts all keys at a revision. Revision 0 is the latest.

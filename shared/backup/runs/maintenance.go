@@ -3,12 +3,10 @@
 package runs
 
 import (
-	"cmp"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/steps"
 	"github.com/k0smotron/k0smotron/shared/etcddb"
 	"github.com/k0smotron/k0smotron/shared/limits"
@@ -19,8 +17,7 @@ const (
 	eventEtcdMaintenanceFailed = "EtcdMaintenanceFailed"
 )
 
-// recordMaintenance stores the result of the pod's maintenance step, once per run. The last known size is retained if no
-// member has responded, so that an alert does not clear when a full database takes the cluster down.
+// recordMaintenance stores the result of the pod's maintenance step, once per run.
 func (d *decider) recordMaintenance(pod *corev1.Pod) {
 	database := &d.Catalog.Database
 	for _, status := range pod.Status.InitContainerStatuses {
@@ -32,7 +29,7 @@ func (d *decider) recordMaintenance(pod *corev1.Pod) {
 		if err != nil {
 			result.Problem = err.Error()
 		}
-		*database = catalog.Database{Run: d.Catalog.Run.ID, Usage: cmp.Or(result.Usage, database.Usage)}
+		database.Update(d.Catalog.Run.ID, result)
 		if len(result.Defragmented) > 0 {
 			d.notef(eventEtcdDefragmented, "Defragmented etcd on %s to release unused space",
 				limits.Line(strings.Join(result.Defragmented, ", ")))

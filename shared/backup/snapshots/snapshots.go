@@ -74,6 +74,8 @@ type Info struct {
 	// Revision is an etcd revision contained in the snapshot. Keys is the number of keys at that revision.
 	Revision int64 `json:"revision"`
 	Keys     int64 `json:"keys"`
+	// RecordHash identifies the [Record] that the snapshot must contain.
+	RecordHash string `json:"recordHash"`
 }
 
 // Write saves the Info in dir for the later containers of the pod.

@@ -34,6 +34,7 @@ spec:
         - --work=/scratch
         - --keep=7
         - --keep-days=7
+        - --require-signed-url
         command:
         - /bucket
         - mark-verified
@@ -134,6 +135,12 @@ spec:
         command:
         - /manager
         - snapshot
+        env:
+        - name: ENCRYPTION_KEY
+          valueFrom:
+            secretKeyRef:
+              key: encryption-key
+              name: backups
         image: example.org/manager:v1
         name: snapshot
         resources:
@@ -198,7 +205,7 @@ spec:
           name: scratch
       - args:
         - /scratch/snapshot.db
-        - --data-dir=/scratch/data
+        - --data-dir=/restored/data
         command:
         - etcdutl
         - snapshot
@@ -225,9 +232,12 @@ spec:
           readOnly: true
         - mountPath: /scratch
           name: scratch
+          readOnly: true
+        - mountPath: /restored
+          name: restored
       - args:
-        - --data-dir=/scratch/data
-        - --listen-client-urls=unix:///scratch/etcd.sock
+        - --data-dir=/restored/data
+        - --listen-client-urls=unix:///restored/etcd.sock
         - --enable-grpc-gateway=false
         - --advertise-client-urls=http://127.0.0.1:2379
         - --listen-peer-urls=http://127.0.0.1:2380
@@ -259,8 +269,11 @@ spec:
           readOnly: true
         - mountPath: /scratch
           name: scratch
+          readOnly: true
+        - mountPath: /restored
+          name: restored
       - args:
-        - --endpoint=unix:///scratch/etcd.sock
+        - --endpoint=unix:///restored/etcd.sock
         - --work=/scratch
         - --prefix=/registry
         - --storage=uid
@@ -289,6 +302,9 @@ spec:
           readOnly: true
         - mountPath: /scratch
           name: scratch
+          readOnly: true
+        - mountPath: /restored
+          name: restored
       nodeSelector:
         kubernetes.io/os: linux
       restartPolicy: Never
@@ -313,6 +329,9 @@ spec:
       - emptyDir:
           sizeLimit: 17024Mi
         name: scratch
+      - emptyDir:
+          sizeLimit: 17024Mi
+        name: restored
       - name: access
         projected:
           defaultMode: 288
