@@ -33,6 +33,8 @@ type Input struct {
 	Cluster string
 	// Generation is spec.secretsEncryption.keyGeneration, or 0.
 	Generation int32
+	// K0sConfig is the user's k0s configuration.
+	K0sConfig []byte
 	// Secret is nil if it does not exist.
 	Secret *corev1.Secret
 	// Spare contains the result of [Keyring.Spare]. Restored contains keys from a backup.
@@ -122,6 +124,12 @@ func (d Decision) problem() string {
 	name := SecretName(d.in.Cluster)
 	if secret := d.in.Secret; secret != nil && secret.Labels[contract.RoleLabel] == "" && len(KeysIn(secret.Data)) == 0 {
 		return conditions.NameInUse("Secret", name).Error()
+	}
+	// Admission does not know the keys of a recreated control plane.
+	writes := d.WriteKey != "" || slices.ContainsFunc(d.in.Servers, func(s Server) bool { return s.WriteKey != "" })
+	if writes && (Spec{K0sConfig: d.in.K0sConfig}).HasOwnConfig() {
+		return "The API server flag " + Flag + " would replace the keys that Secrets are encrypted with, so no API server " +
+			"is rolled out. Remove the flag; see " + docs.EncryptionSwitching
 	}
 	required := d.in.required()
 	if d.WriteKey != "" {

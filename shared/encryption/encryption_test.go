@@ -82,6 +82,9 @@ func TestDecide(t *testing.T) {
 		"old server reappears": {
 			rotated, func(in *input) { in.Servers[0].Setup = ring(one, one).Setup() }, update, 2, 1, "DistributingKey",
 		},
+		"recreated with own flag": {rotated, func(in *input) {
+			in.Generation, in.K0sConfig = 0, []byte(`{"spec":{"api":{"extraArgs":{"encryption-provider-config":"/a"}}}}`)
+		}, keep, 2, 2, "KeysMissing"},
 		"restored": {
 			rotated, func(in *input) { *in = input{Generation: 2, Restored: ring(one, one).Keys} },
 			create, 2, 2, "RewritingSecrets",

@@ -117,7 +117,7 @@ func (d Decision) rewriteCondition(w Workload) conditions.Result {
 		return conditions.True(EncryptedReason, "All Secrets are encrypted "+describe(d.WriteKey))
 	case failure != "":
 		return conditions.False(RewriteFailedReason,
-			"All Secrets remain readable, and the rewrite is retried. Fix this error: "+limits.Line(failure))
+			"All Secrets remain readable, and the rewrite is retried. Last error: "+limits.Line(failure))
 	case progress.Rewritten:
 		return conditions.False(RewritingSecretsReason, "Purging the old versions of Secrets from etcd, which requires all members to be ready")
 	}

@@ -79,4 +79,7 @@ func TestSnapshot_ContainsNoPlainTextAfterAPurge(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, keys.Keys, encryption.KeysIn(opened.Keys))
 	assert.Equal(t, caKey, opened.Pairs[pki.KubernetesCA].Key)
+	sealed.Storage = "another"
+	_, err = sealed.Open(key.String())
+	require.ErrorContains(t, err, "another cluster")
 }

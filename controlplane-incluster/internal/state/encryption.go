@@ -15,7 +15,7 @@ func (s *State) Encryption() encryption.Input {
 	in := encryption.Input{
 		Cluster: s.Cluster.Name, Generation: s.ControlPlane.Spec.SecretsEncryption.KeyGeneration,
 		Secret: s.EncryptionSecret, Required: s.Identity.EncryptionKeys, Servers: s.K0s.servers(),
-		Incomplete: !s.IsNew() && s.K0s.Deployment == nil,
+		K0sConfig: s.ControlPlane.Spec.K0sConfig.Raw, Incomplete: !s.IsNew() && s.K0s.Deployment == nil,
 	}
 	if s.K0s.Revision != nil {
 		in.Spare = s.K0s.Revision.Files

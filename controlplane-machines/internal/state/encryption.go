@@ -16,7 +16,7 @@ func (o Objects) EncryptionInput(recovery *corev1.Secret) encryption.Input {
 	recorded := Identity(o.ControlPlane, o.Cluster)
 	in := encryption.Input{
 		Cluster: o.Cluster.Name, Generation: o.ControlPlane.Spec.SecretsEncryption.KeyGeneration,
-		Required: recorded.EncryptionKeys,
+		Required: recorded.EncryptionKeys, K0sConfig: o.ControlPlane.Spec.K0sConfigSpec.K0s.Raw,
 	}
 	if recovery != nil {
 		in.Spare = recovery.Data
@@ -27,7 +27,9 @@ func (o Objects) EncryptionInput(recovery *corev1.Secret) encryption.Input {
 	}
 	for _, machine := range o.Machines {
 		if o.config(machine.Name) == nil {
-			in.Servers = append(in.Servers, encryption.Server{Name: "Machine " + machine.Name, Unknown: true})
+			in.Servers = append(in.Servers, encryption.Server{
+				Name: "Machine " + machine.Name + " (restore its K0sControllerConfig, or replace it)", Unknown: true,
+			})
 		}
 	}
 	// After a restore of the management cluster, controllers can be running without any objects.

@@ -154,7 +154,7 @@ func (f *encryptionFixture) restore(t *testing.T, _ framework.Cluster) {
 	f.sh(t, `kubectl get secret backup-key -o jsonpath={.data.encryption-key} | base64 -d > backup.key
 		kubectl patch pv `+volume+` -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
 		kubectl delete namespace vault --timeout=8m
-		kubectl patch pv `+volume+` -p '{"spec":{"claimRef":null,"persistentVolumeReclaimPolicy":"Delete"}}'`)
+		kubectl patch pv `+volume+` -p '{"spec":{"claimRef":null}}'`)
 	f.sh(t, fmt.Sprintf(vaultClaim, "volumeName: "+volume))
 	wrong, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
@@ -167,6 +167,7 @@ func (f *encryptionFixture) restore(t *testing.T, _ framework.Cluster) {
 	assert.Empty(t, f.sh(t, "kubectl get secrets vault-ca vault-k0s-encryption --ignore-not-found"))
 	f.sh(t, "kubectl delete secret backup-key; kubectl create secret generic backup-key --from-file=encryption-key=backup.key")
 	f.waitForData(t, "generation 1")
+	f.sh(t, `kubectl patch pv `+volume+` -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`)
 }
 
 // rollForward restores the later snapshot, whose key was deleted with the namespace.

@@ -51,7 +51,7 @@ func (s *Snapshotter) opensTo(sealed []byte, cluster snapshots.Record) bool {
 	if err != nil {
 		return false
 	}
-	opened, err := snapshots.Record{Sealed: sealed}.OpenWith(keys.Identities[:1])
+	opened, err := snapshots.Record{Storage: cluster.Storage, Sealed: sealed}.OpenWith(keys.Identities[:1])
 	return err == nil && reflect.DeepEqual(opened.Pairs, cluster.Pairs) && maps.EqualFunc(opened.Keys, cluster.Keys, bytes.Equal)
 }
 

@@ -80,8 +80,11 @@ func (r Record) OpenWith(identities []age.Identity) (Record, error) {
 			"configured when the snapshot was taken")
 	}
 	opened, err := RecordFormat().Decode(string(text))
+	if err == nil && opened.Storage != r.Storage { // Several clusters can share an age key.
+		err = errors.New("the keys in the snapshot belong to another cluster")
+	}
 	if err == nil {
-		r.Pairs, r.Keys, r.Sealed = opened.Pairs, opened.Keys, nil
+		r.Pairs, r.Keys, r.Sealed, r.KeyNames = opened.Pairs, opened.Keys, nil, slices.Sorted(maps.Keys(opened.Keys))
 	}
 	return r, err
 }

@@ -31,11 +31,13 @@ func Purge(ctx context.Context, members []*clientv3.Client) error {
 		return errors.New("no member is ready")
 	}
 	for _, member := range members {
-		if err := checkMembers(ctx, members); err != nil {
-			return err
-		}
-		if err := purgeMember(ctx, member); err != nil {
-			return err
+		for _, step := range []func(context.Context, *clientv3.Client) error{compact, defragment} {
+			if err := checkMembers(ctx, members); err != nil {
+				return err
+			}
+			if err := step(ctx, member); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -45,6 +47,10 @@ func checkMembers(ctx context.Context, members []*clientv3.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	for _, member := range members {
+		// Unlike the member list, a key cannot be read during a defragmentation.
+		if _, err := member.Get(ctx, purgeKey); err != nil {
+			return fmt.Errorf("a member is busy or has no quorum: %w", err)
+		}
 		list, err := member.MemberList(ctx)
 		if err != nil {
 			return fmt.Errorf("listing the members: %w", err)
@@ -56,8 +62,8 @@ func checkMembers(ctx context.Context, members []*clientv3.Client) error {
 	return nil
 }
 
-// purgeMember compacts through every member, because etcd only waits for the compaction of the member that responds.
-func purgeMember(ctx context.Context, member *clientv3.Client) error {
+// compact must be called for every member, because etcd only waits for the compaction of the member that responds.
+func compact(ctx context.Context, member *clientv3.Client) error {
 	if err := removePlainPairs(ctx, member); err != nil {
 		return fmt.Errorf("removing the CAs from the cluster record: %w", err)
 	}
@@ -71,6 +77,10 @@ func purgeMember(ctx context.Context, member *clientv3.Client) error {
 	if err != nil {
 		return fmt.Errorf("compacting: %w", err)
 	}
+	return nil
+}
+
+func defragment(ctx context.Context, member *clientv3.Client) error {
 	maintenance := etcdserverpb.NewMaintenanceClient(member.ActiveConnection())
 	if _, err := maintenance.Defragment(ctx, &etcdserverpb.DefragmentRequest{}); err != nil {
 		return fmt.Errorf("defragmenting: %w", err)

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// workers is the number of clusters that are rewritten at the same time.
-	workers = 16
+	// workers is the number of clusters that are rewritten at the same time. A tenant can only occupy some of them.
+	workers, workersPerNamespace = 16, 4
 	// stepTimeout is long enough to defragment the largest databases.
 	stepTimeout = 15 * time.Minute
 	// The delay after a failure doubles from minBackoff to about five minutes.
@@ -32,7 +32,7 @@ const (
 
 // Submitter runs tasks in the background.
 type Submitter interface {
-	// Submit schedules one [Task.Step] without blocking, and returns the error of the previous step, or "". The work stops
+	// Submit starts one [Task.Step] if a worker is free, and returns the error of the previous step, or "". The work stops
 	// when the caller stops submitting, for example because the Cluster is paused.
 	Submit(task Task) string
 }
@@ -46,7 +46,7 @@ type Queue struct {
 	failures *cache.Expiring
 
 	mutex sync.Mutex
-	// tasks are waiting or running.
+	// tasks are running.
 	tasks map[client.ObjectKey]Task
 }
 
@@ -78,11 +78,23 @@ func (q *Queue) Submit(task Task) string {
 	q.mutex.Lock()
 	defer q.mutex.Unlock()
 	key, last := client.ObjectKeyFromObject(task.ControlPlane), q.lastFailure(task)
-	if _, busy := q.tasks[key]; !busy && !q.clock.Now().Before(last.retryAt) {
+	if q.hasRoom(key) && !q.clock.Now().Before(last.retryAt) {
 		q.tasks[key] = task
 		q.queue.Add(key)
 	}
 	return last.message
+}
+
+// hasRoom reports whether a task can start immediately. A task that waited could be outdated when it starts.
+func (q *Queue) hasRoom(key client.ObjectKey) bool {
+	inNamespace := 0
+	for other := range q.tasks {
+		if other.Namespace == key.Namespace {
+			inNamespace++
+		}
+	}
+	_, busy := q.tasks[key]
+	return !busy && len(q.tasks) < workers && inNamespace < workersPerNamespace
 }
 
 func failureKey(task Task) string { return string(task.ControlPlane.GetUID()) + task.Rotation.ID }

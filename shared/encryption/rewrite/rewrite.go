@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -26,8 +27,8 @@ import (
 const (
 	// pageSize keeps a page below the response size limit, even with the largest annotations.
 	pageSize = 20
-	// pagesPerStep limits the work that an interruption discards.
-	pagesPerStep = 25
+	// scanTime is the time after which a step requests no further page. An interruption discards that much work.
+	scanTime = 15 * time.Second
 	// secretsPerSecond limits the load on the API server and on clients that watch Secrets.
 	secretsPerSecond = 50
 )
@@ -108,7 +109,9 @@ func (t Task) advance(ctx context.Context, cluster client.Client, progress *encr
 // scan continues after a rejected Secret, so that it does not keep the other Secrets from being encrypted.
 func scan(ctx context.Context, cluster client.Client, progress *encryption.Progress) error {
 	limiter := flowcontrol.NewTokenBucketRateLimiter(secretsPerSecond, secretsPerSecond)
-	for range pagesPerStep {
+	budget, cancel := context.WithTimeout(ctx, scanTime)
+	defer cancel()
+	for budget.Err() == nil {
 		page := &metav1.PartialObjectMetadataList{}
 		page.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("SecretList"))
 		err := cluster.List(ctx, page, client.Limit(pageSize), client.Continue(progress.Continue))

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -107,5 +108,23 @@ func TestQueue_ReportsFailuresAndBacksOff(t *testing.T) {
 		submit()
 		assert.Empty(t, submit())
 		assert.JSONEq(t, done, store.Progress)
+	})
+}
+
+func TestQueue_LimitsWorkersPerNamespace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		queue := rewrite.NewQueue(clock.RealClock{}, nil)
+		go func() { _ = queue.Start(t.Context()) }()
+		for i := range 20 {
+			slow, store := newTask(t)
+			slow.ControlPlane.SetName(strconv.Itoa(i))
+			store.Fail = func(string) error { <-t.Context().Done(); return context.Canceled }
+			queue.Submit(slow)
+		}
+		task, store := newTask(t)
+		task.ControlPlane.SetNamespace("other")
+		queue.Submit(task)
+		synctest.Wait()
+		require.NoError(t, store.CheckGeneration(1))
 	})
 }
