@@ -67,7 +67,7 @@ func TestFormats(t *testing.T) {
 		Prefix:  "/tiger",
 		Import: &snapshots.Import{
 			Minor: 36, Network: map[string]string{"provider": "calico"}, Charts: []string{"a"},
-			Samples: []snapshots.Sample{{Resource: "secrets", Provider: "aescbc", Name: "a", Path: "/a", Ciphertext: []byte{0}}},
+			Samples: []snapshots.Sample{{Resource: "secrets", Provider: "aescbc", Name: "a", Path: "/a", Ciphertext: []byte{1}}},
 		},
 		Pairs: map[pki.Purpose]pki.Pair{pki.KubernetesCA: {Cert: []byte("a"), Key: []byte("b")}},
 	})

@@ -28,7 +28,7 @@ func TestFormats(t *testing.T) {
 	sample := report()
 	sample.Record.Import = &snapshots.Import{
 		Minor: 36, Network: map[string]string{"provider": "calico"}, Charts: []string{"a"},
-		Samples: []snapshots.Sample{{Resource: "secrets", Provider: "aescbc", Name: "a", Path: "/a", Ciphertext: []byte{0}}},
+		Samples: []snapshots.Sample{{Resource: "secrets", Provider: "aescbc", Name: "a", Path: "/a", Ciphertext: []byte{1}}},
 	}
 	sample.Record.Keys, sample.Record.KeyNames, sample.Record.Sealed = map[string][]byte{"a": {0}}, []string{"a"}, []byte("age")
 	testenv.GoldenRecord(t, staged.ReportFormat(), sample)
