@@ -9,6 +9,9 @@ import (
 	"slices"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -49,11 +52,12 @@ func (r *Reconciler) reconcileRestore(ctx context.Context, o *observation) (bool
 	}
 	progress := step.Message
 	if step.Mutates() {
-		// The next reconcile reports the outcome, which can differ from the decision that the cache has led to.
-		if err = r.executeRestoreLive(ctx, o, in.Job); err == nil {
-			return true, nil
+		switch err = r.executeRestoreLive(ctx, o, in.Job); {
+		case err != nil && !apierrors.IsConflict(err):
+			progress += ": " + conditions.Stable(err.Error())
+		case step.Result != "":
+			return true, err // The next reconcile reports the stored result, which may differ from this cached decision.
 		}
-		progress += ": " + conditions.Stable(err.Error())
 	}
 	o.recordFailure(ctx, r.reportRestores(ctx, in, progress))
 	return step.Kind != restore.Proceed, err
@@ -170,17 +174,26 @@ func (r *Reconciler) fence(ctx context.Context, o *observation) error {
 	}
 	var failed error
 	for _, deleted := range old {
-		machine := &clusterv1.Machine{}
-		_, err := lookup(ctx, r.Live, o.objectKey(deleted.Name), machine)
-		if _, hooked := machine.Annotations[contract.LeaveHookAnnotation]; machine.UID == deleted.UID {
-			if err = r.Applier.Edit(ctx, machine, func() { restore.Release(machine) }); err == nil && hooked {
-				r.Events.Normal(ctx, o.ControlPlane, eventMachineReleased,
-					"Releasing Machine "+machine.Name+" for termination: "+cause, "machine", machine.Name)
-			}
-		}
-		failed = errors.Join(failed, err)
+		// Cluster API updates a Machine several times after its deletion.
+		failed = errors.Join(failed, retry.RetryOnConflict(wait.Backoff{Steps: 3}, func() error {
+			return r.releaseFenced(ctx, o, deleted, cause)
+		}))
 	}
 	return failed
+}
+
+func (r *Reconciler) releaseFenced(ctx context.Context, o *observation, deleted *clusterv1.Machine, cause string) error {
+	machine := &clusterv1.Machine{}
+	if _, err := lookup(ctx, r.Live, o.objectKey(deleted.Name), machine); err != nil || machine.UID != deleted.UID {
+		return err
+	}
+	_, hooked := machine.Annotations[contract.LeaveHookAnnotation]
+	err := r.Applier.Edit(ctx, machine, func() { restore.Release(machine) })
+	if err == nil && hooked {
+		r.Events.Normal(ctx, o.ControlPlane, eventMachineReleased,
+			"Releasing Machine "+machine.Name+" for termination: "+cause, "machine", machine.Name)
+	}
+	return err
 }
 
 // cleanUpRestore does not let a rejected Job block the control plane. The remaining copy is encrypted.
