@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 
 	"github.com/gorilla/websocket"
 
@@ -31,6 +32,10 @@ const (
 // maxMessage is the size limit of one message in bytes. The kubelet sends 32 KiB at a time.
 const maxMessage = 1 << 20
 
+// maxFrame is the size of the write buffer in bytes. A larger message would be fragmented, but the server treats the first
+// byte of every frame as a channel.
+const maxFrame = 4096
+
 // Dialer connects to pods through an API server that is not trusted.
 type Dialer struct {
 	// TLS and Header authenticate to the API server.
@@ -45,7 +50,7 @@ func (d Dialer) Dial(ctx context.Context, target url.URL, port string) (net.Conn
 	target.Scheme, target.RawQuery = "wss", url.Values{"ports": {port}}.Encode()
 	dialer := websocket.Dialer{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: d.TLS, NetDialContext: d.dialLimited,
-		Subprotocols: []string{portForwardProtocol}, HandshakeTimeout: workload.DefaultTimeout,
+		Subprotocols: []string{portForwardProtocol}, HandshakeTimeout: workload.DefaultTimeout, WriteBufferSize: maxFrame,
 	}
 	socket, response, err := dialer.DialContext(ctx, target.String(), d.Header) //nolint:bodyclose // The dialer closes it.
 	if errors.Is(err, websocket.ErrBadHandshake) {
@@ -106,9 +111,12 @@ func (c *forwardedConn) Read(buffer []byte) (int, error) {
 }
 
 // Write implements io.Writer.
-func (c *forwardedConn) Write(data []byte) (int, error) {
-	if err := c.socket.WriteMessage(websocket.BinaryMessage, append([]byte{dataChannel}, data...)); err != nil {
-		return 0, err
+func (c *forwardedConn) Write(data []byte) (written int, _ error) {
+	for chunk := range slices.Chunk(data, maxFrame-1) {
+		if err := c.socket.WriteMessage(websocket.BinaryMessage, append([]byte{dataChannel}, chunk...)); err != nil {
+			return written, err
+		}
+		written += len(chunk)
 	}
-	return len(data), nil
+	return written, nil
 }
