@@ -163,6 +163,7 @@ linters:
             - "**/internal/records/**"
             - "**/internal/restore/**"
             - "**/internal/plan/**"
+            - "**/internal/migrate/planner/**"
             - "**/internal/endpoint/*.go"
             - "**/internal/remotehost/*.go"
             - "**/internal/isolation/*.go"
@@ -259,6 +260,8 @@ linters:
       - {path: 'shared/apply/', linters: [forbidigo], text: shared/apply}
       # The router forwards the writes of shared/apply.
       - {path: 'remote/router\.go', linters: [forbidigo], text: shared/apply}
+      # The migration command is an API client that uses the user's own kubeconfig.
+      - {path: 'internal/migrate/', linters: [forbidigo], text: 'shared/apply|kubeconfig\.RESTConfig'}
       # main creates the root context.
       - {path: 'main\.go', linters: [forbidigo], text: context}
       # The lab runs programs, prints and waits in real time; it is an API client, not a reconciler.

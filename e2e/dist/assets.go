@@ -22,6 +22,9 @@ func (l Layout) Assets(p Provider, version string) ([]string, error) {
 	for _, arch := range Architectures() {
 		assets = append(assets, l.Image(p, version, arch), l.SBOM(p, version, arch))
 	}
+	for _, platform := range p.CLIPlatforms() {
+		assets = append(assets, l.CLI(p, version, platform))
+	}
 	return append(assets, l.Chart(p, version)), nil
 }
 

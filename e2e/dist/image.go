@@ -7,8 +7,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 
@@ -29,7 +27,7 @@ func Architectures() []string { return []string{"amd64", "arm64"} }
 // BuildImage compiles the provider's binaries for linux/arch and returns an image that contains only those binaries.
 // The image needs no CA bundle, because the binaries embed the public root certificates.
 func BuildImage(ctx context.Context, root string, p Provider, version, arch string) (image.Image, error) {
-	binaries, err := buildBinaries(ctx, filepath.Join(root, p.Directory), version, arch)
+	binaries, err := buildBinaries(ctx, root, p, version, arch)
 	if err != nil {
 		return image.Image{}, err
 	}
@@ -51,8 +49,9 @@ func BuildImage(ctx context.Context, root string, p Provider, version, arch stri
 	}, nil
 }
 
-// buildBinaries compiles the module's manager and every command in its cmd directory.
-func buildBinaries(ctx context.Context, module, version, arch string) ([]image.File, error) {
+// buildBinaries compiles the module's manager and every command in its cmd directory, except for the CLI.
+func buildBinaries(ctx context.Context, root string, p Provider, version, arch string) ([]image.File, error) {
+	module := filepath.Join(root, p.Directory)
 	dir, err := binaryCache(module, version, arch)
 	if err != nil {
 		return nil, err
@@ -65,17 +64,12 @@ func buildBinaries(ctx context.Context, module, version, arch string) ([]image.F
 	for _, path := range commands {
 		packages[filepath.Base(path)] = "./cmd/" + filepath.Base(path)
 	}
+	delete(packages, p.CLI)
 	var binaries []image.File
 	for _, name := range slices.Sorted(maps.Keys(packages)) {
 		output := filepath.Join(dir, name)
-		cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false",
-			"-ldflags", "-s -w -X "+versionVariable+"="+version, "-o", output, packages[name])
-		cmd.Dir = module
-		// Use only the module's own go.mod, and ignore the platform and CPU level configured on the build host.
-		cmd.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0",
-			"GOOS=linux", "GOARCH="+arch, "GOAMD64=v1", "GOARM64=v8.0")
-		if message, err := cmd.CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("building %s of %s for linux/%s: %w\n%s", name, module, arch, err, message)
+		if err := (Platform{"linux", arch}).build(ctx, module, packages[name], version, output); err != nil {
+			return nil, err
 		}
 		binaries = append(binaries, image.File{Path: "/" + name, Source: output, Mode: 0o755})
 	}

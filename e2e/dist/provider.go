@@ -27,6 +27,8 @@ type Provider struct {
 	Components string
 	// Summary is a one-line description for the chart, the image and the release notes.
 	Summary string
+	// CLI is a command in the provider's cmd directory that is released for users' computers instead of in the image.
+	CLI string
 }
 
 // Providers returns all providers in this repository.
@@ -46,6 +48,7 @@ func Providers() []Provider {
 			Label:      "control-plane-k0smotron",
 			Components: "control-plane-components.yaml",
 			Summary:    "Cluster API control plane provider that runs k0s control planes as pods in the management cluster",
+			CLI:        "k0smotron-migrate",
 		},
 		{
 			Directory:  "controlplane-machines",

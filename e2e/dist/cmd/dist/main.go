@@ -3,7 +3,7 @@
 // Command dist builds the release artifacts.
 //
 //	dist [-root .] [-out dist] all     the complete release; requires syft in PATH
-//	dist [-root .] [-out dist] local   the host's architecture only, without SBOMs and checksums
+//	dist [-root .] [-out dist] local   the host's architecture only, without the CLI, SBOMs and checksums
 //	dist [-root .] [-out dist] update <provider directory>   like local, but for one provider in existing output
 //	dist [-root .] chart               the charts in the provider directories
 package main
@@ -59,7 +59,7 @@ func run(ctx context.Context, arguments []string, progress io.Writer) error {
 		for _, arch := range dist.Architectures() {
 			steps = append(steps, j.image(arch), j.sbom(arch))
 		}
-		return j.replaceOutput(ctx, append(steps, j.checksums)...)
+		return j.replaceOutput(ctx, append(steps, j.cli, j.checksums)...)
 	case "local":
 		return j.replaceOutput(ctx, j.repository, j.chartArchive, j.image(runtime.GOARCH))
 	case "update":
@@ -140,6 +140,16 @@ func (j job) image(arch string) buildStep {
 		}
 		return path, image.Write(path, img)
 	}
+}
+
+func (j job) cli(ctx context.Context, p dist.Provider, manifests dist.Manifests) (string, error) {
+	for _, platform := range p.CLIPlatforms() {
+		fmt.Fprintf(j.progress, "    compiling %s for %s/%s\n", p.CLI, platform.OS, platform.Arch)
+		if err := dist.BuildCLI(ctx, j.root, p, platform, j.layout.CLI(p, manifests.Version, platform)); err != nil {
+			return "", err
+		}
+	}
+	return j.layout.Repository(p, manifests.Version), nil
 }
 
 func (j job) sbom(arch string) buildStep {

@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package planner
+
+import (
+	"cmp"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/migrate/convert"
+	"github.com/k0smotron/k0smotron/shared/k0sconfig"
+)
+
+const etcdServerSuffix = "-etcd-server"
+
+// Hosted contains upstream's objects for a hosted control plane.
+type Hosted struct {
+	Service Object
+	// K0s and Etcd are StatefulSets. Etcd is nil with kine.
+	K0s, Etcd Object
+	// EtcdServer is a Secret whose name the provider uses for other content. It may be nil.
+	EtcdServer Object
+
+	// etcdPod is the pod that the provider will run for etcd.
+	etcdPod corev1.PodTemplateSpec
+}
+
+func (p *Plan) planStandalone(source Object) {
+	c := &Cluster{Namespace: source.GetNamespace(), Name: source.GetName()}
+	p.Clusters = append(p.Clusters, c)
+	p.edit(source)
+	converted, findings := convert.Live(source.DeepCopy())
+	c.Findings = findings
+	for _, object := range converted {
+		if p.Objects.Like(object) != nil {
+			c.Findings.blockf(object, "the k0smotron.io Cluster needs this name; move one of them to another namespace")
+		}
+		object.SetFinalizers(nil)
+		if KindOf(object) == CAPICluster {
+			Set(object, true, "spec", "paused")
+		}
+	}
+	p.create(&c.Findings, converted...)
+	c.ControlPlane = converted[0]
+	p.checkLeftovers(c)
+	p.planHosted(c, source)
+}
+
+func (p *Plan) planHosted(c *Cluster, source Object) {
+	c.Hosted = &Hosted{}
+	delete(c.ControlPlane.Object, "status")
+	// Without its manager, the k0smotron.io Cluster would block the deletion of its owner and its namespace.
+	removeFinalizers(p.edit(source))
+	p.edit(source).SetOwnerReferences(nil)
+	if !checkSupported(c, source) || !p.planWorkloads(c, source) {
+		return
+	}
+	for _, secret := range p.keys(c) {
+		Set(p.edit(secret), c.Name, "metadata", "labels", clusterv1.ClusterNameLabel)
+	}
+	p.planService(c, source)
+	if c.Hosted.Etcd != nil {
+		p.planEtcd(c)
+	} else if !c.Findings.Blocked() {
+		p.checkDatabase(c)
+	}
+	if !c.Findings.Blocked() {
+		checkRendering(c)
+	}
+}
+
+func checkSupported(c *Cluster, source Object) bool {
+	const fix = "; create a new cluster and move the workloads, or delete this one"
+	switch {
+	case source.GetDeletionTimestamp() != nil:
+		c.Findings.blockf(source, "it is being deleted; wait for the deletion to finish")
+	case Text(source, "spec", "ingress", "apiHost") != "":
+		c.Findings.blockf(source, "spec.ingress cannot be migrated, because the workers run another proxy"+fix)
+	case Text(source, "spec", "remoteHostCluster", "kubeconfigRef", "name") != "":
+		c.Findings.blockf(source, "spec.remoteHostCluster cannot be migrated, because the keys are on the remote host"+fix)
+	case Text(source, "spec", "storage", "type") == "nats":
+		c.Findings.blockf(source, "spec.storage.type nats cannot be migrated, because the data is in the k0s pods"+fix)
+	default:
+		return true
+	}
+	return false
+}
+
+// planWorkloads finds upstream's workloads by their owner, because long names are hashed.
+func (p *Plan) planWorkloads(c *Cluster, source Object) bool {
+	h, children := c.Hosted, p.Objects.OwnedBy(source)
+	kine := Text(c.ControlPlane, "spec", "storage", "type") == string(controlplanev1.StorageTypeKine)
+	for _, set := range children.Of(StatefulSet) {
+		checkReady(c, set)
+		Set(p.edit(set), map[string]any{"whenDeleted": "Retain", "whenScaled": "Retain"},
+			"spec", "persistentVolumeClaimRetentionPolicy")
+		if Text(set, "spec", "selector", "matchLabels", "component") != "etcd" {
+			h.K0s = set
+		} else if !kine {
+			h.Etcd = set
+		}
+	}
+	for _, defragmentation := range children.Of(CronJob) {
+		Set(p.edit(defragmentation), true, "spec", "suspend")
+	}
+	// Upstream does not delete the Service of a previous type.
+	kind := cmp.Or(Text(source, "spec", "service", "type"), string(corev1.ServiceTypeClusterIP))
+	for _, service := range children.Of(Service) {
+		if Text(service, "spec", "type") == kind && desired.PortNamed(As[corev1.Service](service), desired.PortAPI).Port != 0 {
+			h.Service = service
+		}
+	}
+	complete := h.K0s != nil && h.Service != nil && (kine || h.Etcd != nil)
+	if !complete {
+		c.Findings.blockf(source, "its Service or a StatefulSet is missing; wait until the cluster is available")
+	}
+	return complete
+}
+
+func checkReady(c *Cluster, set Object) {
+	ready, updated := Number(set, "status", "readyReplicas"), Number(set, "status", "updatedReplicas")
+	if replicas := Number(set, "spec", "replicas"); replicas == 0 || ready != replicas || updated != replicas {
+		c.Findings.blockf(set, "%d of %d pods are ready and %d are up to date; wait for the rollout, or repair the pods",
+			ready, replicas, updated)
+	}
+}
+
+// planService prepares the Service for adoption. It selects upstream's pods until the Cluster is unpaused.
+func (p *Plan) planService(c *Cluster, source Object) {
+	service := p.edit(c.Hosted.Service)
+	service.SetLabels(labels.Merge(service.GetLabels(), desired.Names{Cluster: c.Name}.Selector(desired.RoleAPI)))
+	// Clear the field managers, or the provider could never remove a port.
+	Set(service, []any{map[string]any{}}, "metadata", "managedFields")
+	Set(c.ControlPlane, service.GetName(), "spec", "service", "name")
+
+	// Upstream copies the address of the Service into the spec. The provider only protects it if the field is unset.
+	address, own := Text(source, "spec", "externalAddress"), desired.ServiceAddresses(As[corev1.Service](service))
+	unstructured.RemoveNestedField(c.ControlPlane.Object, "spec", "externalAddress")
+	if address != "" && slices.Index(own, address) != 0 {
+		Set(c.ControlPlane, address, "spec", "externalAddress")
+	}
+}
+
+func (p *Plan) planEtcd(c *Cluster) {
+	h := c.Hosted
+	h.EtcdServer = p.Objects.Find(Secret, c.Namespace, c.Name+etcdServerSuffix)
+	// An older etcd could not read the snapshot.
+	for _, container := range As[appsv1.StatefulSet](h.Etcd).Spec.Template.Spec.Containers {
+		if container.Name == "etcd" {
+			Set(c.ControlPlane, container.Image, "spec", "storage", "etcd", "image")
+		}
+	}
+	if members := Number(h.Etcd, "spec", "replicas"); members > 1 {
+		Set(c.ControlPlane, members, "spec", "storage", "etcd", "replicas")
+	}
+	Set(c.ControlPlane, map[string]any{
+		"claimName": c.SnapshotName(), "snapshot": FinalSnapshot,
+		"newerSnapshots": string(controlplanev1.NewerSnapshotsIgnore),
+	}, "spec", "restoreFrom")
+}
+
+func (p *Plan) checkDatabase(c *Cluster) {
+	name := Secret.New(c.Namespace, Text(c.ControlPlane, "spec", "storage", "kine", "dataSourceSecretName"))
+	found := cmp.Or(p.Created.Like(name), p.Objects.Like(name), name)
+	secret := As[corev1.Secret](found)
+	const key = controlplanev1.KineDataSourceKey
+	if url := cmp.Or(secret.StringData[key], string(secret.Data[key])); url == "" {
+		c.Findings.blockf(found, "the key %s is missing; set it to the URL of the cluster's database", key)
+	} else if err := k0sconfig.CheckShared(url); err != nil {
+		c.Findings.blockf(found, "%v", err)
+	}
+}
+
+// checkRendering verifies that the provider will not change the address of the Service.
+func checkRendering(c *Cluster) {
+	spec := As[controlplanev1.K0smotronControlPlane](c.ControlPlane).Spec
+	draft, err := desired.NewDraft(desired.Names{Namespace: c.Namespace, Cluster: c.Name}, spec)
+	if err != nil {
+		c.Findings.blockf(c.ControlPlane, "spec.patches: %v", err)
+		return
+	}
+	c.Hosted.etcdPod = draft.Etcd.Spec.Template
+	live := As[corev1.Service](c.Hosted.Service)
+	for _, name := range []string{desired.PortAPI, desired.PortKonnectivity} {
+		have, want := desired.PortNamed(live, name), desired.PortNamed(draft.Service, name)
+		if live.Spec.Type != draft.Service.Spec.Type || have.Port != want.Port ||
+			want.NodePort != 0 && have.NodePort != want.NodePort {
+			c.Findings.blockf(c.Hosted.Service, "port %s would change from %s %d to %s %d; make spec.service of the control "+
+				"plane match the Service", name, live.Spec.Type, have.Port, draft.Service.Spec.Type, want.Port)
+		}
+	}
+}
