@@ -32,7 +32,12 @@ func (l *Lab) CreateHostCluster(t *testing.T, name string) SecondaryLab {
 	require.NoError(t, err)
 	require.Len(t, archives, 1, "archives of %s", image)
 	l.importArchives(t, node, append(archives, labArchive))
+	return l.attachToNode(t, name, node)
+}
 
+// attachToNode returns a handle for a workload cluster with one node.
+func (l *Lab) attachToNode(t *testing.T, name, node string) SecondaryLab {
+	t.Helper()
 	host := *l.Lab
 	host.Paths.SecondKubeconfig = filepath.Join(t.TempDir(), "kubeconfig")
 	content, err := l.Clusterctl(t.Context(), "get", "kubeconfig", "--namespace="+Namespace, name)

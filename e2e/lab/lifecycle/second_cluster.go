@@ -36,13 +36,13 @@ func (l *Lab) ImageArchives(file string) ([]string, error) {
 }
 
 // SetUpSecondCluster installs the lab's add-ons and providers in the given cluster, and returns a Lab that uses it as
-// the management cluster. Its nodes must have imported ImageArchives.
-func (l *Lab) SetUpSecondCluster(ctx context.Context, kubeconfig string) (*Lab, error) {
+// the management cluster. Its nodes must have imported ImageArchives. It skips the providers that are named in omit.
+func (l *Lab) SetUpSecondCluster(ctx context.Context, kubeconfig string, omit ...string) (*Lab, error) {
 	other := *l
 	other.Paths.SecondKubeconfig = kubeconfig
 	// CAPD needs the Docker socket, which exists only on the first management cluster's node.
 	other.providers = slices.DeleteFunc(slices.Clone(l.providers), func(provider repository.Provider) bool {
-		return provider.Name == repository.DockerProvider().Name
+		return provider.Name == repository.DockerProvider().Name || slices.Contains(omit, provider.Name)
 	})
 	return &other, l.Printer.Run(ctx,
 		step.Step{Name: "applying addons", Run: other.applyAddons},
