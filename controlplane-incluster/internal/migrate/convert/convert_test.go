@@ -76,7 +76,7 @@ func TestStream_ReportsBlockers(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[string]string{
 		hosted + "storage: {type: nats}":                                   "spec.storage.type: embedded NATS",
-		hosted + "kineDataSourceURL: 'sqlite://${FILE}'":                   "is not the URL of an external database",
+		hosted + "kineDataSourceURL: 'sqlite://${FILE}'":                   "is not a valid URL of an external database",
 		hosted + "storage: {type: etcd}, kineDataSourceURL: a":             "storage.kine is also set",
 		hosted + "etcd: {args: [--a]}":                                     "spec.storage.etcd.args: is not supported",
 		hosted + "certificateRefs: [{type: ca, name: own}]":                "copy Secret own",

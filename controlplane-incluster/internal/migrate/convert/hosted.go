@@ -19,16 +19,13 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
+	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
 func (c *conversion) hosted(spec tree) {
-	if name := c.at("metadata.name").text(); groupOf(c.tree) == standaloneGroup {
-		reference := object{"apiGroup": controlPlaneGroup, "kind": hostedKind, "name": name}
-		c.addObject(name, object{
-			"apiVersion": clusterv1.GroupVersion.String(), "kind": clusterv1.ClusterKind, "metadata": object{},
-			"spec": object{"controlPlaneRef": reference, "infrastructureRef": reference},
-		})
+	if groupOf(c.tree) == standaloneGroup {
+		c.standalone()
 	}
 	if version := desired.VersionOfImage(spec.at("image").text()); version != "" {
 		c.setDefault(spec.at("version"), version)
@@ -56,6 +53,24 @@ func (c *conversion) hosted(spec tree) {
 	}
 	if !c.isTemplate() { // ClusterClass patches can still complete a template.
 		c.admit(spec, version.String())
+	}
+}
+
+// standalone adds the Cluster that a control plane requires.
+func (c *conversion) standalone() {
+	name := c.at("metadata.name").text()
+	reference := object{"apiGroup": controlPlaneGroup, "kind": hostedKind, "name": name}
+	c.addObject(name, object{
+		"apiVersion": clusterv1.GroupVersion.String(), "kind": clusterv1.ClusterKind, "metadata": object{},
+		"spec": object{"controlPlaneRef": reference, "infrastructureRef": reference},
+	})
+	inherited := slices.DeleteFunc(append(c.at("metadata.labels").fields(), c.at("metadata.annotations").fields()...),
+		func(key string) bool {
+			return strings.HasPrefix(key, standaloneGroup) || strings.HasPrefix(key, "kubectl.")
+		})
+	if len(inherited) > 0 {
+		c.warn(c.at("metadata"), "the Service and the pods no longer inherit %s; use spec.service.annotations and "+
+			"spec.podMetadata, especially for load balancer settings", strings.Join(inherited, ", "))
 	}
 }
 
@@ -145,8 +160,8 @@ func (c *conversion) kine(kine tree) {
 	case secret.exists():
 		url.remove()
 	case err != nil && (!hasVariable(url.text()) || strings.HasPrefix(url.text(), "sqlite")):
-		c.block(url, "is not the URL of an external database; create a cluster with etcd, PostgreSQL, MySQL or "+
-			"an external NATS server")
+		c.block(url, "is not a valid URL of an external database; percent-encode special characters or, in place "+
+			"of SQLite and embedded NATS, create a cluster with etcd")
 	default:
 		secret.set(c.extractDataSource(url))
 	}
@@ -167,6 +182,9 @@ func (c *conversion) etcd(spec tree) {
 			"and a JSON patch in spec.patches can add other flags to the etcd container")
 	}
 	size := settings.at("persistence.size")
+	if size.text() == "0" { // Upstream stores an omitted size as 0.
+		size.remove()
+	}
 	if quantity, err := resource.ParseQuantity(size.text()); err == nil && quantity.CmpInt64(1<<30) < 0 {
 		c.warn(size, "was raised from %s to the minimum, 1Gi", size.text())
 		size.set("1Gi")
@@ -199,8 +217,12 @@ func (c *conversion) certificateRefs(refs tree) {
 
 func (c *conversion) volumes(spec tree) {
 	spec.at("manifests").removeItems(func(volume tree) bool { // Upstream adds its own manifests to the spec.
-		suffix, generated := strings.CutPrefix(volume.at("configMap.name").text(), "kmc-"+c.clusterName()+"-")
-		return generated && slices.Contains([]string{"endpoint", "ingress", "ingress-konnectivity"}, suffix)
+		const truncatedLength = 57 // A longer name ends with a hash.
+		name := volume.at("configMap.name").text()
+		return slices.ContainsFunc([]string{"-endpoint", "-ingress", "-ingress-konnectivity"}, func(suffix string) bool {
+			generated := "kmc-" + c.clusterName() + suffix
+			return name == generated || len(generated) > contract.NameLimit && strings.HasPrefix(name, generated[:truncatedLength])
+		})
 	})
 	for _, volume := range append(spec.at("manifests").items(), spec.at("mounts").items()...) {
 		if !volume.at("secret").exists() && !volume.at("configMap").exists() && !volume.at("persistentVolumeClaim").exists() {

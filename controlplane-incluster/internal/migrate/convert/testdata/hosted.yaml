@@ -1,7 +1,7 @@
 # A standalone cluster.
 apiVersion: k0smotron.io/v1beta1
 kind: Cluster
-metadata: {name: ${NAME}, namespace: "${NAMESPACE:=default}"}
+metadata: {name: ${NAME}, namespace: "${NAMESPACE:=default}", annotations: {example.com/internal: "true"}}
 spec:
   replicas: ${REPLICAS:-1}
   version: ${VERSION}-k0s.0 # Set by the pipeline.

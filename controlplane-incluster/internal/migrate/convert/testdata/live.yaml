@@ -12,7 +12,7 @@ spec:
   certificateRefs: [{type: ca, name: shop-ca}, {type: etcd-peer, name: shop-etcd-peer}]
   manifests: [{name: endpoint, configMap: {name: kmc-shop-endpoint}}, {name: own, configMap: {name: own}}]
   kubeconfigSecretMetadata: {}
-  storage: {type: etcd, kine: {}, etcd: {image: "quay.io/k0sproject/etcd:v3.7.1", persistence: {}}}
+  storage: {type: etcd, kine: {}, etcd: {image: "quay.io/k0sproject/etcd:v3.7.1", persistence: {size: "0"}}}
   k0sConfig:
     spec:
       api: {externalAddress: 192.0.2.1, port: 30443, sans: [kmc-shop-lb]}
