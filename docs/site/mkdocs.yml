@@ -55,6 +55,7 @@ nav:
   - comparison.md
   - Migration:
     - From k0sproject's k0smotron: migrate.md
+    - migrate-manifests.md
     - Bootstrap configs: bootstrap/fields.md
 - Infrastructure:
   - Overview: providers/README.md
@@ -104,6 +105,7 @@ nav:
     - In-place upgrades: machines/in-place.md
     - machines/backup.md
     - machines/deletion.md
+    - machines/adoption.md
     - machines/restore.md
     - machines/etcd.md
     - machines/safety.md
