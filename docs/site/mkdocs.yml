@@ -66,6 +66,7 @@ nav:
   - providers/kubevirt.md
   - providers/openstack.md
   - providers/proxmox.md
+  - providers/ssh.md
   - providers/vsphere.md
   - clusterclass.md
   - restricted-clusters.md
@@ -80,6 +81,7 @@ nav:
     - Overview: hosted/README.md
     - hosted/production.md
     - hosted/standalone.md
+    - hosted/import.md
     - hosted/endpoint.md
     - Ingress and Gateway API: hosted/gateway.md
     - Configuration: hosted/configuration.md

@@ -54,6 +54,10 @@ var infrastructureProviders = []struct {
 		"ionos-cloud/cluster-api-provider-proxmox", "v0.9.0", crdDirectory,
 		[]string{"proxmoxclusters", "proxmoxmachinetemplates"},
 	},
+	{
+		"k0sproject/k0smotron", "v2.1.0", "config/clusterapi/infrastructure/crd/bases",
+		[]string{"remoteclusters", "remotemachinetemplates"},
+	},
 }
 
 func TestDocs_ListValidatedReleases(t *testing.T) {

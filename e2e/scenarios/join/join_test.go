@@ -2,7 +2,7 @@
 
 //go:build e2e
 
-// Package join follows the guides for standalone clusters and for joining machines that have no Machine object.
+// Package join follows the guides for standalone clusters and for bringing existing machines and clusters.
 package join
 
 import (
@@ -45,18 +45,7 @@ func TestMain(m *testing.M) {
 func TestStandalone(t *testing.T) {
 	u := newUser(t, "standalone")
 	cluster := lab.Prepare(t, u.cluster) // Only for diagnostics and cleanup: the guide creates the cluster.
-	offline, err := framework.OfflineTemplate(filepath.Join(lab.Paths.Repo, template))
-	require.NoError(t, err)
-	for _, change := range []framework.Change{
-		framework.Patch("Cluster", `{metadata: {labels: {`+framework.ScenarioLabel+`: ""}}}`),
-		framework.Patch("K0smotronControlPlane", `{spec: {resources: {requests: {cpu: 50m}},
-			storage: {etcd: {resources: {requests: {cpu: 50m}}}}}}`),
-	} {
-		offline, err = change(offline)
-		require.NoError(t, err)
-	}
-	require.NoError(t, os.MkdirAll(filepath.Join(u.dir, filepath.Dir(template)), 0o700))
-	require.NoError(t, os.WriteFile(filepath.Join(u.dir, template), []byte(offline), 0o600))
+	u.write(t, template, offline(t, filepath.Join(lab.Paths.Repo, template), smallRequests()))
 	u.follow(t, standaloneGuide, "Create the cluster")
 
 	cluster.Step(t, "Join", u.join)
@@ -96,22 +85,22 @@ func TestOnMachines(t *testing.T) {
 }
 
 // user runs the commands of the guides in a working directory.
-type user struct{ cluster, request, host, dir string }
+type user struct{ cluster, request, host, dir, kubeconfig string }
 
 func newUser(t *testing.T, cluster string) user {
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
 	lab.Parallel(t, 5*time.Minute)
-	return user{cluster: cluster, request: "jtr/" + cluster + "-join-token", host: cluster + "-edge", dir: t.TempDir()}
+	return user{
+		cluster: cluster, request: "jtr/" + cluster + "-join-token", host: cluster + "-edge", dir: t.TempDir(),
+		kubeconfig: lab.Paths.Kubeconfig(),
+	}
 }
 
 // join joins a machine. The machine is then reset, is rejected with the deleted token, and joins with a new token.
 func (u user) join(t *testing.T, _ framework.Cluster) {
 	token := u.token(t)
-	_, err := lab.Agent.Ensure(t.Context(), machine.Spec{Name: u.host, UserData: []byte("#cloud-config\n{}\n")})
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, lab.Agent.Destroy(context.WithoutCancel(t.Context()), u.host)) })
-	u.waitOnHost(t, "test -e /var/lib/cloud/instance/boot-finished")
+	u.boot(t)
 	install := `cd /root; printf %s "$1" >join-token` + "\n" + u.commands(t, tokenGuide, "Join the machine")
 	u.onHost(t, install, token)
 	u.follow(t, tokenGuide, "Verify the Node")
@@ -159,6 +148,43 @@ func (u user) revocationDuringHibernation(t *testing.T, _ framework.Cluster) {
 	waitForRejection(t, token)
 }
 
+// boot creates the host and returns its address.
+func (u user) boot(t *testing.T) string {
+	state, err := lab.Agent.Ensure(t.Context(),
+		machine.Spec{Name: u.host, UserData: []byte("#cloud-config\n{}\n"), ControlPlane: true})
+	require.NoError(t, err)
+	if !framework.KeepClusters() {
+		t.Cleanup(func() { assert.NoError(t, lab.Agent.Destroy(context.WithoutCancel(t.Context()), u.host)) })
+	}
+	u.waitOnHost(t, "test -e /var/lib/cloud/instance/boot-finished")
+	return state.Address.String()
+}
+
+// dataDir returns the directory that the host mounts at /var/lib/k0s.
+func (u user) dataDir() string { return filepath.Join(lab.Paths.State, "machines", u.host, "k0s") }
+
+// offline returns the manifests in a file, adapted to the lab.
+func offline(t *testing.T, file string, changes ...framework.Change) string {
+	manifests, err := framework.OfflineTemplate(file)
+	require.NoError(t, err)
+	label := framework.Patch("Cluster", `{metadata: {labels: {`+framework.ScenarioLabel+`: ""}}}`)
+	for _, change := range append(changes, label) {
+		manifests, err = change(manifests)
+		require.NoError(t, err)
+	}
+	return manifests
+}
+
+func smallRequests() framework.Change {
+	return framework.Patch("K0smotronControlPlane", `{spec: {resources: {requests: {cpu: 50m}},
+		storage: {etcd: {resources: {requests: {cpu: 50m}}}}}}`)
+}
+
+func (u user) write(t *testing.T, name, content string) {
+	require.NoError(t, os.MkdirAll(filepath.Join(u.dir, filepath.Dir(name)), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(u.dir, name), []byte(content), 0o600))
+}
+
 // commands returns the commands under a heading, adapted to the lab.
 func (u user) commands(t *testing.T, guide, heading string) string {
 	return strings.NewReplacer(
@@ -172,9 +198,9 @@ func (u user) commands(t *testing.T, guide, heading string) string {
 func (u user) follow(t *testing.T, guide, heading string) { u.run(t, u.commands(t, guide, heading)) }
 
 func (u user) run(t *testing.T, script string) string {
-	shell := exec.CommandContext(t.Context(), "timeout", "15m", "bash", "-euo", "pipefail", "-c", script)
+	shell := exec.Command("timeout", "15m", "bash", "-euo", "pipefail", "-c", script)
 	shell.Dir = u.dir
-	shell.Env = append(os.Environ(), "KUBECONFIG="+lab.Paths.Kubeconfig(), "CLUSTERCTL_DISABLE_VERSIONCHECK=true",
+	shell.Env = append(os.Environ(), "KUBECONFIG="+u.kubeconfig, "CLUSTERCTL_DISABLE_VERSIONCHECK=true",
 		"PATH="+lab.Paths.ClientPath()+":"+os.Getenv("PATH"))
 	output, err := shell.CombinedOutput()
 	require.NoError(t, err, "%s\n%s", script, output)
