@@ -93,6 +93,9 @@ func TestConvert_DescribesCurrentObjects(t *testing.T) {
 		{"pods/a/b", "k8s:enc:kms:v2:vault:x"},
 		{clusterConfig, "{}"},
 		{clusterConfig, `{"spec":{"network":{"serviceCIDR":"10.96.0.0/12","calico":{"mode":"bird"}}}}`},
+		{"services/endpoints/default/kubernetes", "-"},
+		{"endpointslices/default/kubernetes", "-"},
+		{"endpointslices/default/kubernetes-dashboard", "-"},
 		{"autopilot.k0sproject.io/plans/autopilot", "{}"},
 	}...)))
 	require.NoError(t, err)
@@ -105,7 +108,7 @@ func TestConvert_DescribesCurrentObjects(t *testing.T) {
 			return nil
 		})
 	}))
-	assert.Len(t, values, 8)
+	assert.Len(t, values, 9)
 	assert.NotContains(t, values, "/registry/"+clusterConfig)
 	record, err := snapshots.RecordFormat().Decode(values[snapshots.RecordKey])
 	require.NoError(t, err)

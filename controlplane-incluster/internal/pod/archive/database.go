@@ -36,6 +36,11 @@ const (
 
 // isObsolete reports whether a key describes the source's controllers. k0s recreates the ClusterConfig from the spec.
 func isObsolete(key string) bool {
+	// The source's API servers wrote these with mirroring disabled. k0s updates only the Endpoints, so pods would keep
+	// connecting to the old controllers.
+	if key == "services/endpoints/default/kubernetes" || key == "endpointslices/default/kubernetes" {
+		return true
+	}
 	return slices.ContainsFunc([]string{
 		snapshots.RecordKey, clusterConfigKey, "etcd.k0sproject.io/", "autopilot.k0sproject.io/", "masterleases/",
 		// k0s would wait for its leader leases to expire, and konnectivity would count the old controllers.
