@@ -86,7 +86,7 @@ func (u *importer) installSource(t *testing.T, _ framework.Cluster) {
 // upload replaces the guide's image with one that contains this computer's programs.
 func (u *importer) upload(t *testing.T, _ framework.Cluster) {
 	tools := image.Image{Name: "lab.k0smotron.io/upload:v1", Env: []string{"PATH=/bin"}}
-	for file := range strings.FieldsSeq(u.run(t, `ldd /bin/sleep /bin/dd | grep -o '/[^ :]*' | sort -u`)) {
+	for file := range strings.FieldsSeq(u.run(t, `ldd /bin/{sleep,sh,cat,wc} | grep -o '/[^ :]*' | sort -u`)) {
 		source, err := filepath.EvalSymlinks(file)
 		require.NoError(t, err)
 		tools.Files = append(tools.Files, image.File{Path: file, Source: source, Mode: 0o755})
@@ -154,6 +154,7 @@ func (u *importer) verify(t *testing.T, kubeconfig string) {
 		$kubectl wait pod/new --for=condition=Ready --timeout=10m
 		until $kubectl logs hello --tail=1 2>/dev/null; do sleep 5; done
 		$kubectl delete pod new --now`)
+	u.run(t, "install -D "+u.controller.dataDir()+"/pki/ca.crt "+u.dataDir()+"/pki/ca.crt")
 	u.waitOnHost(t, "curl --silent --max-time 5 --cacert /var/lib/k0s/pki/ca.crt -o /dev/null https://10.96.0.1")
 	assert.Equal(t, u.before, u.run(t, prefix+fingerprint))
 }

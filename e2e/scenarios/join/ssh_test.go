@@ -64,7 +64,7 @@ func (u *sshUser) installServer(t *testing.T) {
 		cp id_ed25519.pub $shared`)
 	u.onHost(t, `cd /var/lib/k0s
 		if [ ! -d /srv/images ]; then
-			DEBIAN_FRONTEND=noninteractive dpkg --force-unsafe-io --install ssh/archives/*.deb
+			DEBIAN_FRONTEND=noninteractive dpkg --force-unsafe-io,confnew --install ssh/archives/*.deb
 			useradd --create-home ops
 			echo 'ops ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/ops
 			cp -R images /srv
