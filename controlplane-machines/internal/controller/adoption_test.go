@@ -10,10 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
+	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/identity"
 )
@@ -55,4 +57,21 @@ func TestAdoption_KeepsMachinesUntilTheSpecChanges(t *testing.T) {
 	f.change(func(c *controlplanev1.K0sControlPlane) { c.Spec.K0sConfigSpec.PreK0sCommands = []string{"true"} })
 	f.until("the adopted Machine is replaced", func() bool { return !slices.Contains(f.names(), names[0]) })
 	assert.NotContains(t, f.settled().machines()[0].Annotations, controlplanev1.AdoptedAnnotation)
+}
+
+func TestAdoption_ScalesAndRemediates(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t).settled().createdByAnotherTool().settled()
+	adopted := f.names()[0]
+	f.change(replicas(3))
+	f.until("three voters", func() bool { return len(f.double.Voters()) == 3 })
+
+	machine := get(f.settled(), adopted, &clusterv1.Machine{})
+	for _, kind := range []string{clusterv1.MachineHealthCheckSucceededCondition, clusterv1.MachineOwnerRemediatedCondition} {
+		conditions.Set(machine, kind, conditions.False(clusterv1.MachineHealthCheckUnhealthyNodeReason, ""))
+	}
+	f.updateStatus(machine)
+	f.until("the adopted Machine is deleted", func() bool { return !slices.Contains(f.names(), adopted) })
+	assert.Subset(t, f.eventReasons(adopted), []string{"MachineAdopted", "MachineRemediated"})
+	assert.NotContains(t, f.double.Voters(), adopted)
 }
