@@ -146,6 +146,17 @@ func (p *Plan) planService(c *Cluster, source Object) {
 	if address != "" && slices.Index(own, address) != 0 {
 		Set(c.ControlPlane, address, "spec", "externalAddress")
 	}
+
+	// Kubeconfigs in the management cluster may use these names, which upstream adds to the serving certificate.
+	path := []string{"spec", "k0sConfig", "spec", "api", "sans"}
+	sans, _, _ := unstructured.NestedStringSlice(c.ControlPlane.Object, path...)
+	qualified := service.GetName() + "." + c.Namespace + ".svc.cluster.local"
+	for _, name := range append(As[corev1.Service](service).Spec.ClusterIPs, qualified) {
+		if !slices.Contains(sans, name) {
+			sans = append(sans, name)
+		}
+	}
+	_ = unstructured.SetNestedStringSlice(c.ControlPlane.Object, sans, path...)
 }
 
 func (p *Plan) planEtcd(c *Cluster) {

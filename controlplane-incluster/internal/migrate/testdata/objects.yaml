@@ -7,6 +7,11 @@
     uid: "14"
   spec:
     image: quay.io/k0sproject/k0s
+    k0sConfig:
+      spec:
+        api:
+          sans:
+          - kmc-hosted-lb.default.svc.cluster.local
     replicas: 3
     restoreFrom:
       claimName: hosted-migration
@@ -169,6 +174,11 @@
     spec:
       externalAddress: standalone.example.org
       image: quay.io/k0sproject/k0s
+      k0sConfig:
+        spec:
+          api:
+            sans:
+            - kmc-standalone-lb.default.svc.cluster.local
       service:
         apiPort: 30443
         konnectivityPort: 30132
