@@ -16,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
 	"github.com/k0smotron/k0smotron/shared/encryption"
 	"github.com/k0smotron/k0smotron/shared/encryption/rewrite"
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 	"github.com/k0smotron/k0smotron/shared/testenv/secretstore"
 )
 
@@ -105,7 +106,7 @@ func keyActors() []secondActor {
 }
 
 // With three API servers, the manager exits after each write of enabling encryption and of a rotation, and each second
-// actor acts before it starts again. With -short, the actors take turns instead.
+// actor acts before it starts again. Without EXHAUSTIVE=1, the actors take turns instead.
 func TestSimulation_InterruptsKeyRotation(t *testing.T) {
 	t.Parallel()
 	for from, name := range []string{"Enable", "Rotate"} {
@@ -113,7 +114,7 @@ func TestSimulation_InterruptsKeyRotation(t *testing.T) {
 			t.Run(name+"/"+actor.name, func(t *testing.T) {
 				t.Parallel()
 				writes, stride := 1, 1
-				if testing.Short() {
+				if !exhaustive.Enabled() {
 					writes, stride = 1+i, len(keyActors())
 				}
 				for more := true; more; writes += stride {
