@@ -186,7 +186,7 @@ func (f fixture) changeHosted(t *testing.T) {
 	f.Kubectl(t, "get", "pvc/etcd-data-kmc-old-hosted-etcd-0", "pvc/old-hosted-migration")
 }
 
-// changeMachines scales and rolls out at once, so that only the adopted controller is replaced.
+// changeMachines scales and rolls out together, so that only the adopted controller is replaced.
 func (f fixture) changeMachines(t *testing.T) {
 	writer, adopted := f.machines.StartWriter(t), f.machines.ControllerNames(t)[0]
 	f.machines.StartRollout(t, "old-machines-next")
