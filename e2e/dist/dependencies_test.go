@@ -29,5 +29,9 @@ func TestOnlyBucketBinaryLinksCloudSDKs(t *testing.T) {
 			linked = append(linked, strings.Fields(line)[0])
 		}
 	}
-	assert.Equal(t, []string{module + "controlplane-incluster/cmd/bucket", module + "controlplane-machines/cmd/bucket"}, linked)
+	assert.Equal(
+		t,
+		[]string{module + "controlplane-incluster/cmd/bucket", module + "controlplane-machines/cmd/bucket"},
+		linked,
+	)
 }

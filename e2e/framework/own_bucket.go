@@ -45,5 +45,10 @@ kind: Secret
 metadata: {namespace: %s, name: %s}
 stringData: {encryption-key: %s, AWS_ACCESS_KEY_ID: lab, AWS_SECRET_ACCESS_KEY: %q}`, Namespace, name, key, password)
 	l.Apply(t, secret)
-	return Bucket{Spec: bucketSpec(address, name), Secret: secret, Dir: filepath.Join(l.Paths.State, name, s3Bucket), Key: key}
+	return Bucket{
+		Spec:   bucketSpec(address, name),
+		Secret: secret,
+		Dir:    filepath.Join(l.Paths.State, name, s3Bucket),
+		Key:    key,
+	}
 }

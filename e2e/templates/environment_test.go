@@ -35,7 +35,10 @@ func startManagementCluster(t *testing.T, capi string) *testenv.Environment {
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, environment.Stop()) })
 
-	flags := map[string][]string{"controlplane-incluster": {"--pod-image=unused"}, "controlplane-machines": {"--pod-image=unused"}}
+	flags := map[string][]string{
+		"controlplane-incluster": {"--pod-image=unused"},
+		"controlplane-machines":  {"--pod-image=unused"},
+	}
 	for _, provider := range dist.Providers() {
 		manifests, err := dist.Render(root, provider)
 		require.NoError(t, err)

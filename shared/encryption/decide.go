@@ -105,7 +105,7 @@ func Decide(in Input, random io.Reader) (Decision, error) {
 	if d.writeKeyIsWrong(stored) {
 		d.Rotation = Rotation{WriteKey: d.newestReadable()}
 	}
-	if err := d.advance(random); err != nil {
+	if err := advance(&d, random); err != nil {
 		return Decision{}, err
 	}
 	switch {
@@ -142,7 +142,7 @@ func (d Decision) problem() string {
 	return ""
 }
 
-func (d *Decision) advance(random io.Reader) error {
+func advance(d *Decision, random io.Reader) error {
 	if d.in.Generation > Generation(d.Keys.newest()) {
 		if err := d.Keys.generate(d.in.Generation, random); err != nil {
 			return err

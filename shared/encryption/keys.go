@@ -121,7 +121,12 @@ func (k Keys) Config(setup Setup) []byte {
 	}
 	secretbox := []byte("  - secretbox:\n      keys:\n")
 	for _, name := range names {
-		secretbox = fmt.Appendf(secretbox, "      - {name: %s, secret: %q}\n", name, base64.StdEncoding.EncodeToString(k[name]))
+		secretbox = fmt.Appendf(
+			secretbox,
+			"      - {name: %s, secret: %q}\n",
+			name,
+			base64.StdEncoding.EncodeToString(k[name]),
+		)
 	}
 	providers := string(secretbox) + plain
 	if setup.WriteKey == "" {

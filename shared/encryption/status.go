@@ -119,7 +119,10 @@ func (d Decision) rewriteCondition(w Workload) conditions.Result {
 		return conditions.False(RewriteFailedReason,
 			"All Secrets remain readable, and the rewrite is retried. Last error: "+limits.Line(failure))
 	case progress.Rewritten:
-		return conditions.False(RewritingSecretsReason, "Purging the old versions of Secrets from etcd, which requires all members to be ready")
+		return conditions.False(
+			RewritingSecretsReason,
+			"Purging the old versions of Secrets from etcd, which requires all members to be ready",
+		)
 	}
 	return conditions.False(RewritingSecretsReason, "Rewriting all Secrets "+describe(d.WriteKey))
 }

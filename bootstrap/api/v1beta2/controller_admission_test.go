@@ -73,6 +73,7 @@ var controllerRejections = map[string]rejection{
 		"files must not include k0s.yaml in workingDir (default /etc/k0s)",
 	},
 	"K0sNoObject": {`k0s: text`, "spec.k0s in body must be of type object"},
+	"WriteKey":    {`secretsEncryption: {keys: [a], writeKey: b}`, "writeKey must be one of keys"},
 	"NodeLabels":  {`nodeLabels: {a: b}`, `unknown field "spec.nodeLabels"`},
 }
 
@@ -139,11 +140,20 @@ func TestControllerAdmission_RejectsRoleChange(t *testing.T) {
 	require.ErrorContains(t, env.Client.Update(t.Context(), config), "role is immutable")
 }
 
-// The transition rule for the role cannot fail on creation. TestControllerAdmission_RejectsRoleChange covers it.
+func TestControllerAdmission_RejectsEncryptionChange(t *testing.T) {
+	t.Parallel()
+	config := controllerConfig(t, env.Namespace(t), "keys", `secretsEncryption: {keys: [a]}`)
+	require.NoError(t, env.Client.Create(t.Context(), config, strict))
+	require.NoError(t, unstructured.SetNestedField(config.Object, "a", "spec", "secretsEncryption", "writeKey"))
+	require.ErrorContains(t, env.Client.Update(t.Context(), config), "secretsEncryption is immutable")
+}
+
+// Transition rules cannot fail on creation. The two preceding tests cover them.
 func TestControllerAdmission_CoversEveryRule(t *testing.T) {
 	t.Parallel()
 	triggered := strings.Builder{}
 	triggered.WriteString("role is immutable; replace the Machine instead")
+	triggered.WriteString("secretsEncryption is immutable; replace the Machine instead")
 	namespace := env.Namespace(t)
 	for name, test := range allControllerRejections() {
 		if err := env.Client.Create(t.Context(), controllerConfig(t, namespace, name, test.spec), strict); err != nil {

@@ -154,7 +154,9 @@ func encryptionFiles(c Controller) []File {
 	if len(c.EncryptionConfig) == 0 || k0sconfig.Flags(c.K0s, "api")[encryption.Flag] != "" {
 		return nil
 	}
-	return []File{{Path: dataDir(c.Spec.Args) + "/secrets-encryption.yaml", Content: c.EncryptionConfig, Permissions: "0640"}}
+	return []File{
+		{Path: dataDir(c.Spec.Args) + "/secrets-encryption.yaml", Content: c.EncryptionConfig, Permissions: "0640"},
+	}
 }
 
 // pkiFiles returns the certificates and keys at the paths that k0s checks before it generates its own.

@@ -19,7 +19,9 @@ func restoreFiles(c Controller) ([]File, error) {
 		return nil, nil
 	}
 	if !k0sconfig.ManagesEtcd(c.K0s) {
-		return nil, errors.New("spec.role: Restoring requires an etcd that k0s manages; restore other storage with its own tools")
+		return nil, errors.New(
+			"spec.role: Restoring requires an etcd that k0s manages; restore other storage with its own tools",
+		)
 	}
 	source, err := lineFile("snapshot",
 		[]string{c.Snapshot.URL, c.Snapshot.SHA256, c.Snapshot.Key, configPath(c.Spec.InstallSpec)})

@@ -160,7 +160,12 @@ func (r *Reconciler) resolveReferences(ctx context.Context, s *state.State) (boo
 		inputs.Snapshot, err = readSnapshot(ctx, r.Live, s)
 	}
 	if err == nil && s.Controller != nil && len(s.Controller.SecretsEncryption.Keys) > 0 {
-		inputs.EncryptionConfig, err = filesource.EncryptionConfig(ctx, r.Live, s.ClusterKey(), s.Controller.SecretsEncryption)
+		inputs.EncryptionConfig, err = filesource.EncryptionConfig(
+			ctx,
+			r.Live,
+			s.ClusterKey(),
+			s.Controller.SecretsEncryption,
+		)
 	}
 	return inputs, err
 }

@@ -34,8 +34,11 @@ func scheduledJob(t *testing.T, s *states.Snapshot) *batchv1.Job {
 	t.Helper()
 	s.SetSpec("backup: {claimName: snapshots, schedule: '@daily'}")
 	decision, err := runs.Decide(&runs.State{
-		Now: s.Now, Cluster: s.ClusterKey(), ControlPlane: backup.ControlPlane(s.State), Claim: &corev1.PersistentVolumeClaim{},
-		Stored: catalog.Catalog{Schedule: schedule.New("@daily", s.ClusterKey(), s.Now.Add(-24*time.Hour))},
+		Now:          s.Now,
+		Cluster:      s.ClusterKey(),
+		ControlPlane: backup.ControlPlane(s.State),
+		Claim:        &corev1.PersistentVolumeClaim{},
+		Stored:       catalog.Catalog{Schedule: schedule.New("@daily", s.ClusterKey(), s.Now.Add(-24*time.Hour))},
 	}, queue.New(1))
 	require.NoError(t, err)
 	require.NotNil(t, decision.CreateJob)
@@ -92,7 +95,14 @@ func TestDecide_CheckOmitsRestrictedPatches(t *testing.T) {
 	for _, allowed := range []bool{false, true} {
 		s.Provider.AllowUnsafePatches = allowed
 		decision, err := runs.Decide(
-			&runs.State{Now: s.Now, Cluster: s.ClusterKey(), ControlPlane: backup.ControlPlane(s.State), Claim: &corev1.PersistentVolumeClaim{}}, queue.New(1))
+			&runs.State{
+				Now:          s.Now,
+				Cluster:      s.ClusterKey(),
+				ControlPlane: backup.ControlPlane(s.State),
+				Claim:        &corev1.PersistentVolumeClaim{},
+			},
+			queue.New(1),
+		)
 		require.NoError(t, err)
 		assert.Equal(t, allowed, decision.CreateJob.Spec.Template.Spec.HostPID)
 	}

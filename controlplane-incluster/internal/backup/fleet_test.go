@@ -61,7 +61,9 @@ func newFleet(t *testing.T) *fleet {
 	s := states.Available(t, "backup: {claimName: snapshots, schedule: '0 13 * * *', checkIntervalSeconds: 14400}")
 	f := &fleet{t: t, now: s.Now, random: rand.New(rand.NewPCG(1, 2))}
 	for i := range fleetSize {
-		c := &simulatedCluster{State: runs.State{ControlPlane: backup.ControlPlane(s.State), Claim: &corev1.PersistentVolumeClaim{}}}
+		c := &simulatedCluster{
+			State: runs.State{ControlPlane: backup.ControlPlane(s.State), Claim: &corev1.PersistentVolumeClaim{}},
+		}
 		c.Cluster = types.NamespacedName{Namespace: fmt.Sprint("team-", min(i/10, 10)), Name: fmt.Sprint("cluster-", i)}
 		c.Claim.Spec.AccessModes = []corev1.PersistentVolumeAccessMode{corev1.ReadWriteMany}
 		if i < 10 {

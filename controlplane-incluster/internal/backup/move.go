@@ -35,7 +35,9 @@ func planMove(s *state.State, p *plan.Plan) {
 	p.Requeue(time.Minute) // Jobs are not watched.
 	job := backupJob(s, moveJobID(s), p.Deployment.Spec.Template, p.EtcdStatefulSets[0].Spec.Template)
 	stored.Inputs.Set(job, stored.InputsRecord{SettingsHash: settingsHash(s)})
-	job.Spec.TTLSecondsAfterFinished = new(int32(steps.RetryDelay.Seconds())) // A failed Job is recreated after it expires.
+	job.Spec.TTLSecondsAfterFinished = new(
+		int32(steps.RetryDelay.Seconds()),
+	) // A failed Job is recreated after it expires.
 	for _, a := range slices.Backward(attempts(s)) {
 		if a.Verified {
 			unblockMove(s, p, a.Snapshot.Name)

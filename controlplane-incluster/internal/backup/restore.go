@@ -134,7 +134,8 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 	if r.Target == nil {
 		claim := r.newClaim(s, spec)
 		claim.Annotations = state.Volume{Snapshot: r.From.Snapshot}.Annotations(state.VolumeRestoring)
-		if s.Initialized() && s.Rollback().Phase == "" { // If the claim disappeared, its StatefulSet would create an empty one.
+		if s.Initialized() &&
+			s.Rollback().Phase == "" { // If the claim disappeared, its StatefulSet would create an empty one.
 			claim.Finalizers = []string{contract.DataFinalizer}
 		}
 		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: claim, Unowned: true})

@@ -37,10 +37,16 @@ func (r *Restore) newClaim(s *state.State, spec desired.Etcd) *corev1.Persistent
 func (r *Restore) job(s *state.State, spec desired.Etcd) *batchv1.Job {
 	claim := r.Target.Volume.Claim
 	job := jobs.New(spec, s.Provider, s.ControlPlane.Spec.Jobs).Restore(jobs.Restore{
-		Ordinal: r.Target.Ordinal, Claim: claim.UID, Quota: quotaOf(claim), From: r.From, History: historyLocation(s),
-		Storage: s.Identity.Storage, Now: s.Now,
+		Ordinal: r.Target.Ordinal,
+		Claim:   claim.UID,
+		Quota:   quotaOf(claim),
+		From:    r.From,
+		History: historyLocation(s),
+		Storage: s.Identity.Storage,
+		Now:     s.Now,
 		// The final snapshot of a move or a migration contains no revoked tokens. Its name has no label.
-		RevokeTokens: s.Backup.Restores.Active().Active() || !s.IsMoveTarget() && snapshots.LabelOf(r.From.Snapshot).Minor != 0,
+		RevokeTokens: s.Backup.Restores.Active().Active() ||
+			!s.IsMoveTarget() && snapshots.LabelOf(r.From.Snapshot).Minor != 0,
 	})
 	stored.Inputs.Set(job, stored.InputsRecord{SettingsHash: r.inputs(s)})
 	return job

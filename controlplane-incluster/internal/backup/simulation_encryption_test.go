@@ -43,10 +43,15 @@ func (s *simulator) rollK0s() {
 	revision := desired.RevisionName(s.K0s.Deployment.Spec.Template.Spec)
 	if updated, _ := s.K0s.PodsByRevision(s.K0s.Deployment); len(updated) < replicas {
 		pod := s.AddK0sPod(string(s.newUID()), corev1.ConditionTrue)
-		s.keys.servers[pod.Name], s.keys.rolling = secretstore.NewServer(s.Secret(revision).Data["encryption-config.key"]), true
+		s.keys.servers[pod.Name], s.keys.rolling = secretstore.NewServer(
+			s.Secret(revision).Data["encryption-config.key"],
+		), true
 	}
 	if len(s.K0s.Pods) > replicas {
-		oldest := slices.IndexFunc(s.K0s.Pods, func(pod corev1.Pod) bool { return desired.RevisionName(pod.Spec) != revision })
+		oldest := slices.IndexFunc(
+			s.K0s.Pods,
+			func(pod corev1.Pod) bool { return desired.RevisionName(pod.Spec) != revision },
+		)
 		s.K0s.Pods[max(0, oldest)].DeletionTimestamp, s.keys.rolling = new(metav1.NewTime(s.Now)), true
 	}
 }

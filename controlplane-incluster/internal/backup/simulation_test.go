@@ -31,7 +31,11 @@ func secondActors() []secondActor {
 			s.ControlPlane.Annotations = map[string]string{}
 			s.ControlPlane.UID, s.ControlPlane.Status = s.newUID(), controlplanev1.K0smotronControlPlaneStatus{}
 		}},
-		{"DeleteIdentityAndCatalog", false, func(s *simulator) { s.IdentitySecret, s.Backup.Catalog = nil, catalog.Catalog{} }},
+		{
+			"DeleteIdentityAndCatalog",
+			false,
+			func(s *simulator) { s.IdentitySecret, s.Backup.Catalog = nil, catalog.Catalog{} },
+		},
 		{"PruneWorkloads", false, func(s *simulator) {
 			s.K0s.Deployment, s.Backup.RestoreJob = nil, nil
 			for _, m := range s.Etcd.Members {

@@ -104,7 +104,10 @@ func (r BackupReconciler) Reconcile(ctx context.Context, request ctrl.Request) (
 	if err := r.slots.Load(func() ([]queue.Job, error) { return r.startedJobs(ctx) }); err != nil {
 		return ctrl.Result{}, err
 	}
-	run := &backupReconcile{scope: r.base.newScope(), names: desired.Names{Namespace: request.Namespace, Cluster: request.Name}}
+	run := &backupReconcile{
+		scope: r.base.newScope(),
+		names: desired.Names{Namespace: request.Namespace, Cluster: request.Name},
+	}
 	run.state = &runs.State{Now: r.base.Clock.Now(), Cluster: request.NamespacedName, Kind: backup.Kind}
 	run.runner = runner.Runner{
 		Cache: run.Client, Live: run.Live, Applier: run.Applier, Events: run.Events, Slots: r.slots, State: run.state,

@@ -44,11 +44,18 @@ func TestEncryption_KeysSurviveTheDeletionOfAllSecrets(t *testing.T) {
 		require.NoError(t, env.Client.Delete(t.Context(), lost))
 	}
 	f.reconcile()
-	assert.Equal(t, encryption.KeysMissingReason, f.condition(encryption.SecretsEncryptedCondition, metav1.ConditionFalse).Reason)
+	assert.Equal(
+		t,
+		encryption.KeysMissingReason,
+		f.condition(encryption.SecretsEncryptedCondition, metav1.ConditionFalse).Reason,
+	)
 	assert.Equal(t, generation, f.deployment().Generation)
 
 	// The user follows the guide.
-	env.Create(t, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: original.Name}, Data: keys.Keys})
+	env.Create(
+		t,
+		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: original.Name}, Data: keys.Keys},
+	)
 	f.reconcile()
 	assert.Equal(t, keys.Setup(), encryption.Read(f.revision().Data).Setup())
 	manual := f.secret("k0s-encryption")

@@ -29,7 +29,12 @@ func planEncryption(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	}
 	live := s.EncryptionSecret
 	store := func(actions ...plan.Action) {
-		event := plan.Eventf(encryption.EventKeysUpdated, "Updated Secret %s: %s", encryption.SecretName(s.Cluster.Name), d.Cause)
+		event := plan.Eventf(
+			encryption.EventKeysUpdated,
+			"Updated Secret %s: %s",
+			encryption.SecretName(s.Cluster.Name),
+			d.Cause,
+		)
 		p.AddWithEvent(secretsEncrypted, event, append(actions, plan.ReconcileAgain{})...)
 	}
 	create := plan.Create{Object: d.NewSecret(s.ClusterKey(), string(desired.RoleEncryption))}

@@ -38,8 +38,10 @@ func versionProblems(source snapshots.Import, version k0sversion.Version) []stri
 	if source.Minor == version.Minor() {
 		return nil
 	}
-	return []string{fmt.Sprintf("spec.version is %s, but the source ran v1.%d (use that minor version; if it is rejected, "+
-		"upgrade the source and import a new archive into a new Cluster)", version, source.Minor)}
+	return []string{
+		fmt.Sprintf("spec.version is %s, but the source ran v1.%d (use that minor version; if it is rejected, "+
+			"upgrade the source and import a new archive into a new Cluster)", version, source.Minor),
+	}
 }
 
 func networkProblems(source snapshots.Import, config k0sconfig.Config) []string {
@@ -69,6 +71,8 @@ func chartProblems(source snapshots.Import, config k0sconfig.Config) []string {
 	if len(missing) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("k0s would uninstall the Helm charts %.100q (copy extensions.helm to spec.k0sConfig, or add "+
-		"--disable-components=helm to spec.controlPlaneFlags)", missing)}
+	return []string{
+		fmt.Sprintf("k0s would uninstall the Helm charts %.100q (copy extensions.helm to spec.k0sConfig, or add "+
+			"--disable-components=helm to spec.controlPlaneFlags)", missing),
+	}
 }

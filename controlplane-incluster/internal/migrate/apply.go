@@ -227,7 +227,8 @@ func (m *Migration) install(ctx context.Context) error {
 // checkAdmission sends each control plane through the webhooks as if it were new, before any downtime. It reads the
 // current object, so that the user can fix a rejected field and resume.
 func (m *Migration) checkAdmission(ctx context.Context) error {
-	controlPlanes := slices.Concat(m.plan.Objects, m.plan.Created).Of(planner.HostedControlPlane, planner.MachinesControlPlane)
+	controlPlanes := slices.Concat(m.plan.Objects, m.plan.Created).
+		Of(planner.HostedControlPlane, planner.MachinesControlPlane)
 	return m.each(ctx, controlPlanes, func(ctx context.Context, controlPlane planner.Object) error {
 		live, err := m.get(ctx, controlPlane)
 		if err != nil {
@@ -247,10 +248,15 @@ func (m *Migration) verify(ctx context.Context, c *planner.Cluster) error {
 		if err != nil {
 			return err
 		}
-		available := meta.FindStatusCondition(planner.As[withConditions](live).Status.Conditions, clusterv1.AvailableCondition)
+		available := meta.FindStatusCondition(
+			planner.As[withConditions](live).Status.Conditions,
+			clusterv1.AvailableCondition,
+		)
 		switch storage := identity.Annotated(live).Storage; {
 		case storage != "" && c.Storage != "" && storage != c.Storage:
-			return permanentError{fmt.Errorf("it serves other data: kube-system has the UID %s instead of %s", storage, c.Storage)}
+			return permanentError{
+				fmt.Errorf("it serves other data: kube-system has the UID %s instead of %s", storage, c.Storage),
+			}
 		case available != nil && available.Status != metav1.ConditionTrue:
 			return fmt.Errorf("not available: %s", available.Message)
 		case available == nil || storage == "":

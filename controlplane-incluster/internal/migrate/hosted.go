@@ -29,13 +29,21 @@ func (m *Migration) stopK0s(ctx context.Context, c *planner.Cluster) error {
 	if err := m.checkUpstreamStopped(ctx); err != nil {
 		return err
 	}
-	return m.each(ctx, planner.Objects{c.Hosted.K0s}, m.patch(scaleToZero), func(ctx context.Context, set planner.Object) error {
-		pods, err := m.pods(ctx, set)
-		for i := range pods {
-			err = errors.Join(err, client.IgnoreNotFound(m.Client.Delete(ctx, &pods[i], client.GracePeriodSeconds(k0sGracePeriod))))
-		}
-		return errors.Join(err, m.checkReady(ctx, set), m.checkStopped(ctx, set))
-	})
+	return m.each(
+		ctx,
+		planner.Objects{c.Hosted.K0s},
+		m.patch(scaleToZero),
+		func(ctx context.Context, set planner.Object) error {
+			pods, err := m.pods(ctx, set)
+			for i := range pods {
+				err = errors.Join(
+					err,
+					client.IgnoreNotFound(m.Client.Delete(ctx, &pods[i], client.GracePeriodSeconds(k0sGracePeriod))),
+				)
+			}
+			return errors.Join(err, m.checkReady(ctx, set), m.checkStopped(ctx, set))
+		},
+	)
 }
 
 // checkK0sStopped detects API servers that were restarted while the migration was interrupted.
@@ -44,7 +52,8 @@ func (m *Migration) checkK0sStopped(ctx context.Context, c *planner.Cluster) err
 	if err != nil {
 		return err
 	}
-	if planner.Number(live, "spec", "replicas") != 0 || c.HasEtcd() && live.GetGeneration() != m.progress.StoppedGeneration {
+	if planner.Number(live, "spec", "replicas") != 0 ||
+		c.HasEtcd() && live.GetGeneration() != m.progress.StoppedGeneration {
 		return fmt.Errorf("%s was changed after it was stopped and may have accepted writes; run rollback",
 			planner.Describe(live))
 	}

@@ -183,7 +183,11 @@ func (s *simulator) testResume(t *testing.T) {
 		assert.Zero(t, planner.Number(set, "spec", "replicas"))
 		assert.Equal(t, "Retain", planner.Text(set, "spec", "persistentVolumeClaimRetentionPolicy", "whenDeleted"))
 	}
-	assert.Equal(t, "controlplane.cluster.x-k8s.io/v1beta2", after.Of(planner.Machine)[0].GetOwnerReferences()[0].APIVersion)
+	assert.Equal(
+		t,
+		"controlplane.cluster.x-k8s.io/v1beta2",
+		after.Of(planner.Machine)[0].GetOwnerReferences()[0].APIVersion,
+	)
 	assert.Equal(t, "worker", planner.Text(after.Of(planner.WorkerConfig)[0], "status", "dataSecretName"))
 	assert.Empty(t, planner.Text(s.find(planner.HostedControlPlane, "hosted"), "spec", "restoreFrom", "snapshot"))
 	info, err := os.Stat(filepath.Join(s.dir, backupFormat.Key))

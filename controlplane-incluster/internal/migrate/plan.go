@@ -13,7 +13,9 @@ import (
 )
 
 // ErrBlocked reports that the printed plan has blockers.
-var ErrBlocked = errors.New("the migration has not started; resolve all blockers first, because the clusters share the CRDs")
+var ErrBlocked = errors.New(
+	"the migration has not started; resolve all blockers first, because the clusters share the CRDs",
+)
 
 // Plan prints the plan. It only reads from the management cluster.
 func (m *Migration) Plan(ctx context.Context, components planner.Objects) error {

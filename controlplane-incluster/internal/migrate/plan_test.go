@@ -105,8 +105,15 @@ func TestRecords(t *testing.T) {
 	t.Parallel()
 	objects := planner.Objects{planner.Secret.New("a", "b")}
 	testenv.GoldenRecord(t, backupFormat, planner.Input{Objects: objects, Components: objects})
-	testenv.GoldenRecord(t, progressFormat,
-		progress{ManagementCluster: "uid", Steps: map[string]string{stepPause: done, stepRelax: started}, StoppedGeneration: 2})
+	testenv.GoldenRecord(
+		t,
+		progressFormat,
+		progress{
+			ManagementCluster: "uid",
+			Steps:             map[string]string{stepPause: done, stepRelax: started},
+			StoppedGeneration: 2,
+		},
+	)
 }
 
 func TestRun(t *testing.T) {

@@ -33,7 +33,11 @@ func (m *Migration) get(ctx context.Context, object planner.Object) (planner.Obj
 }
 
 // list skips the kinds that are not installed.
-func (m *Migration) list(ctx context.Context, kinds []planner.Kind, options ...client.ListOption) (planner.Objects, error) {
+func (m *Migration) list(
+	ctx context.Context,
+	kinds []planner.Kind,
+	options ...client.ListOption,
+) (planner.Objects, error) {
 	var objects planner.Objects
 	for _, kind := range kinds {
 		list := &unstructured.UnstructuredList{}

@@ -73,7 +73,9 @@ func newSimulator(t *testing.T) *simulator {
 	return s
 }
 
-var watched = regexp.MustCompile(`/(deployments|statefulsets|jobs|persistentvolumeclaims)|/cluster.x-k8s.io/.*/clusters`)
+var watched = regexp.MustCompile(
+	`/(deployments|statefulsets|jobs|persistentvolumeclaims)|/cluster.x-k8s.io/.*/clusters`,
+)
 
 func (s *simulator) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := s.transport.RoundTrip(request)
@@ -159,8 +161,11 @@ func (s *simulator) runPods(workload planner.Object) {
 	} else if pod.Labels["component"] != "cluster" {
 		require.NoError(s.t, client.IgnoreNotFound(s.admin.Client.Delete(s.t.Context(), pod)))
 	}
-	s.setStatus(workload, fmt.Sprintf(`{"observedGeneration":%d,"replicas":%d,"readyReplicas":%[2]d,"updatedReplicas":%[2]d}`,
-		workload.GetGeneration(), *spec.Replicas))
+	s.setStatus(
+		workload,
+		fmt.Sprintf(`{"observedGeneration":%d,"replicas":%d,"readyReplicas":%[2]d,"updatedReplicas":%[2]d}`,
+			workload.GetGeneration(), *spec.Replicas),
+	)
 }
 
 func (s *simulator) runJob(job *batchv1.Job) {
@@ -216,7 +221,8 @@ func (s *simulator) state() map[string]any {
 	for _, object := range s.list(append(planner.UpstreamKinds(), planner.CAPICluster, planner.Machine, planner.Secret,
 		planner.Service, planner.StatefulSet, planner.Deployment, planner.Claim, planner.ValidatingWebhooks, planner.CRD)...) {
 		kind, name := planner.KindOf(object), object.GetName()
-		if name == "hosted-migration" || kind == planner.CRD && !planner.IsUpstreamKind(planner.DefinedBy(object).New("", "")) {
+		if name == "hosted-migration" ||
+			kind == planner.CRD && !planner.IsUpstreamKind(planner.DefinedBy(object).New("", "")) {
 			continue
 		}
 		if name == "hosted-etcd-server" || kind == planner.ValidatingWebhooks {

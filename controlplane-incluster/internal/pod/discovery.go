@@ -24,7 +24,11 @@ const discoveryTimeout = 2 * time.Minute
 
 // discover returns the resources that can be listed. It returns an error if the discovery remains incomplete, because
 // the objects of a missing resource would not be verified.
-func (i inventory) discover(ctx context.Context, config *rest.Config, timeout time.Duration) ([]schema.GroupVersionResource, error) {
+func (i inventory) discover(
+	ctx context.Context,
+	config *rest.Config,
+	timeout time.Duration,
+) ([]schema.GroupVersionResource, error) {
 	api, err := discovery.NewDiscoveryClientForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to the API server: %w", err)
@@ -68,10 +72,17 @@ func isExtensionGroup(group string) bool {
 }
 
 // checkCustomKinds returns an error if kinds lacks a custom resource that has objects and a served version.
-func (i inventory) checkCustomKinds(ctx context.Context, api rest.Interface, kinds []schema.GroupVersionResource) error {
+func (i inventory) checkCustomKinds(
+	ctx context.Context,
+	api rest.Interface,
+	kinds []schema.GroupVersionResource,
+) error {
 	for _, key := range i.keysOf(schema.ParseGroupResource("customresourcedefinitions.apiextensions.k8s.io")) {
 		kind := schema.ParseGroupResource(path.Base(key))
-		found := slices.ContainsFunc(kinds, func(other schema.GroupVersionResource) bool { return other.GroupResource() == kind })
+		found := slices.ContainsFunc(
+			kinds,
+			func(other schema.GroupVersionResource) bool { return other.GroupResource() == kind },
+		)
 		if found || len(i.keysOf(kind)) == 0 {
 			continue
 		}
@@ -80,7 +91,10 @@ func (i inventory) checkCustomKinds(ctx context.Context, api rest.Interface, kin
 		if err := cmp.Or(err, json.Unmarshal(text, &crd)); err != nil {
 			return fmt.Errorf("reading CustomResourceDefinition %s: %w", kind, err)
 		}
-		if slices.ContainsFunc(crd.Spec.Versions, func(v apiextensionsv1.CustomResourceDefinitionVersion) bool { return v.Served }) {
+		if slices.ContainsFunc(
+			crd.Spec.Versions,
+			func(v apiextensionsv1.CustomResourceDefinitionVersion) bool { return v.Served },
+		) {
 			return fmt.Errorf("the snapshot contains %s, but the API server does not serve them; check the "+
 				"CustomResourceDefinition and the APIService of its group", kind)
 		}

@@ -17,7 +17,10 @@ import (
 
 func TestDiscover_FailsIfStoredKindIsMissing(t *testing.T) {
 	t.Parallel()
-	stored := inventory{keys: []string{"a.io/cats/tom", crdDir + "cats.a.io"}, sizes: map[string]int{crdDir + "cats.a.io": 1}}
+	stored := inventory{
+		keys:  []string{"a.io/cats/tom", crdDir + "cats.a.io"},
+		sizes: map[string]int{crdDir + "cats.a.io": 1},
+	}
 	for name, tc := range map[string]struct {
 		groups, failing, want string
 		served                bool
@@ -30,8 +33,13 @@ func TestDiscover_FailsIfStoredKindIsMissing(t *testing.T) {
 	} {
 		groups := metav1.APIGroupList{}
 		for group := range strings.FieldsSeq(tc.groups) {
-			groups.Groups = append(groups.Groups,
-				metav1.APIGroup{Name: group, Versions: []metav1.GroupVersionForDiscovery{{GroupVersion: group + "/v1", Version: "v1"}}})
+			groups.Groups = append(
+				groups.Groups,
+				metav1.APIGroup{
+					Name:     group,
+					Versions: []metav1.GroupVersionForDiscovery{{GroupVersion: group + "/v1", Version: "v1"}},
+				},
+			)
 		}
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
@@ -41,7 +49,11 @@ func TestDiscover_FailsIfStoredKindIsMissing(t *testing.T) {
 			case "/apis/" + tc.failing + "/v1":
 				w.WriteHeader(http.StatusServiceUnavailable)
 			default: // Both a resource list and a CRD.
-				_, _ = fmt.Fprintf(w, `{"resources": [{"name": "cats", "verbs": ["list"]}], "spec": {"versions": [{"served": %t}]}}`, tc.served)
+				_, _ = fmt.Fprintf(
+					w,
+					`{"resources": [{"name": "cats", "verbs": ["list"]}], "spec": {"versions": [{"served": %t}]}}`,
+					tc.served,
+				)
 			}
 		}))
 		_, err := stored.discover(t.Context(), &rest.Config{Host: server.URL}, 0)

@@ -61,7 +61,11 @@ func TestSnapshot_ContainsNoPlainTextAfterAPurge(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, s.Take(t.Context(), config))
 	require.ErrorContains(t, etcdsnapshot.CheckRecord(s.Work, s.Prefix), "would lack the encryption key")
-	require.ErrorContains(t, rewrite.Purge(t.Context(), []*clientv3.Client{member.Client, member.Client}), "members are ready")
+	require.ErrorContains(
+		t,
+		rewrite.Purge(t.Context(), []*clientv3.Client{member.Client, member.Client}),
+		"members are ready",
+	)
 	require.NoError(t, rewrite.Purge(t.Context(), []*clientv3.Client{member.Client}))
 	key, _ := age.GenerateX25519Identity()
 	other, _ := age.GenerateX25519Identity()

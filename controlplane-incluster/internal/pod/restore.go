@@ -76,7 +76,10 @@ func (r RestoredData) Install() error {
 	}
 	from := filepath.Join(r.Staging, filepath.Base(r.To))
 	database := filepath.Join(from, "member", "snap", "db")
-	if err := cmp.Or(etcdsnapshot.CheckCluster(database, r.Storage), etcdsnapshot.ViewKeys(database, r.checkSize)); err != nil {
+	if err := cmp.Or(
+		etcdsnapshot.CheckCluster(database, r.Storage),
+		etcdsnapshot.ViewKeys(database, r.checkSize),
+	); err != nil {
 		return err
 	}
 	if r.RevokeTokens {

@@ -55,8 +55,9 @@ func TestRouter_IgnoresKindInResponse(t *testing.T) {
 
 func TestDialPod_SeparatesChannelsAndLimitsSize(t *testing.T) {
 	for wantErr, last := range map[string][]byte{
-		"connection refused": []byte("\x01connection refused"),
-		"unexpected EOF":     make([]byte, 2*maxStreamSize),
+		"connection refused":  []byte("\x01connection refused"),
+		"unexpected EOF":      make([]byte, maxStreamSize),
+		"read limit exceeded": make([]byte, 2<<20),
 	} {
 		h := serve(t, func(w http.ResponseWriter, r *http.Request) {
 			assert.Equal(t, "/api/v1/namespaces/a/pods/b/portforward?ports=80", r.RequestURI)

@@ -36,7 +36,10 @@ func (k *K0s) servers() []encryption.Server {
 	add := func(revision string, files map[string][]byte) {
 		name := "the pods of revision " + revision
 		if !slices.ContainsFunc(servers, func(s encryption.Server) bool { return s.Name == name }) {
-			servers = append(servers, encryption.Server{Name: name, Setup: encryption.Read(files).Setup(), Unknown: files == nil})
+			servers = append(
+				servers,
+				encryption.Server{Name: name, Setup: encryption.Read(files).Setup(), Unknown: files == nil},
+			)
 		}
 	}
 	for i := range k.RevisionSecrets {

@@ -55,7 +55,9 @@ var fieldCases = map[string]fieldCase{
 	},
 	"controlPlaneFlags": {spec: `controlPlaneFlags: ["--logging=etcd=@"]`, invalid: "1,typo=1", objects: k0sPods},
 	"secretsEncryption.keyGeneration": {
-		spec: "secretsEncryption: {keyGeneration: @}", invalid: "-1", test: "TestEncryption_KeysSurviveTheDeletionOfAllSecrets",
+		spec:    "secretsEncryption: {keyGeneration: @}",
+		invalid: "-1",
+		test:    "TestEncryption_KeysSurviveTheDeletionOfAllSecrets",
 	},
 	"kubeconfigGeneration": {
 		spec: "kubeconfigGeneration: @", invalid: "-1", test: "TestKubeconfig_NewGenerationRevokesAfterRollout",

@@ -37,13 +37,14 @@ import (
 const baseSpec = `{"version": "v1.36.3", "externalAddress": "api.example.org", "backup": {"claimName": "a"},
  "restoreFrom": {"claimName": "a", "snapshot": "a.db"}}`
 
-// fieldPaths lists the fields of a type from the provider's API package.
+// fieldPaths lists the fields of a type from the provider's API packages.
 func fieldPaths(path string, kind reflect.Type) []string {
 	for kind.Kind() == reflect.Pointer || kind.Kind() == reflect.Slice {
 		kind = kind.Elem()
 	}
 	ignored := reflect.TypeFor[controlplanev1.PersistenceSpec]()
-	if kind.Kind() != reflect.Struct || kind.PkgPath() != ignored.PkgPath() || kind == ignored {
+	own := kind.PkgPath() == ignored.PkgPath() || strings.HasSuffix(kind.PkgPath(), "/shared/backup/api")
+	if kind.Kind() != reflect.Struct || !own || kind == ignored {
 		return []string{path}
 	}
 	var paths []string

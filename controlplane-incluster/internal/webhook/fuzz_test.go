@@ -27,6 +27,8 @@ spec:
 	management := fake.NewClientBuilder().WithScheme(testenv.MustScheme(controlplanev1.AddToScheme)).
 		WithObjects(testenv.Cluster("default")).Build()
 	fuzzing.Admission(f, management, webhook.ControlPlane{}.SetupWithManager,
+		`{apiVersion: controlplane.cluster.x-k8s.io/v1beta2, kind: K0smotronRestore, metadata: {namespace: default},
+		  spec: {clusterName: tiger, snapshot: a/20261220T101500Z-1.db, confirmation: discard-a}}`,
 		patch(`{content: 'spec: {template: {spec: {containers: [name: {a: 1}, name: {a: 1}]}}}'}`),
 		patch(`{content: 'spec: {template: {spec: {$setElementOrder/containers: [[1]], $retainKeys: [{}]}}}'}`),
 		patch(`{type: json, content: '[{op: copy, from: /spec, path: /spec/a}, {op: test, path: /a, value: [null]}]'}`),

@@ -114,6 +114,17 @@ var rejections = map[string]rejection{
 	"ConfigFile": {
 		minimal + "k0sConfigSpec: {files: [{path: /etc/k0s/k0s.yaml, content: a}]}", "files must not include k0s.yaml",
 	},
+	"BackupNoLocation": {minimal + "backup: {keep: 1}", "exactly one of claimName and bucket"},
+	"BackupURL":        {minimal + `backup: {bucket: {url: "file:///a", secretName: a}}`, "url must be s3://name"},
+	"BackupTwoKeys": {
+		minimal + `backup: {bucket: {url: "s3://backups", secretName: a}, keySecretName: b}`,
+		"keySecretName requires claimName",
+	},
+	"RestoreFromVolume": {minimal + "restoreFrom: {claimName: a, snapshot: a.db}", "restoreFrom requires bucket"},
+	"RestoreFromParent": {
+		minimal + `restoreFrom: {bucket: {url: "s3://backups", secretName: a}, snapshot: ../a.db}`,
+		"snapshot must be a relative path",
+	},
 	"ConfigNoDocument": {minimal + "k0sConfigSpec: {k0s: text}", "spec.k0sConfigSpec.k0s"},
 	"UnknownField":     {minimal + "nonsense: {}", `unknown field "spec.nonsense"`},
 }

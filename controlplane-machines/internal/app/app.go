@@ -89,10 +89,16 @@ func Provider() (manager.Provider, error) {
 		LeaderElectionID: ProviderName,
 		Label:            "control-plane-k0smotron-machines",
 		Scheme:           scheme,
-		CRDs:             manager.CRDs(controlplanev1.GroupVersion, "k0scontrolplanes", "k0scontrolplanetemplates", "k0sbackups", "k0srestores"),
-		Packed:           []manager.Packable{&corev1.Pod{}},
-		Cache:            map[client.Object]cache.ByObject{&corev1.Pod{}: {Label: runner.PodSelector()}},
-		Webhooks:         true,
+		CRDs: manager.CRDs(
+			controlplanev1.GroupVersion,
+			"k0scontrolplanes",
+			"k0scontrolplanetemplates",
+			"k0sbackups",
+			"k0srestores",
+		),
+		Packed:   []manager.Packable{&corev1.Pod{}},
+		Cache:    map[client.Object]cache.ByObject{&corev1.Pod{}: {Label: runner.PodSelector()}},
+		Webhooks: true,
 	}, nil
 }
 

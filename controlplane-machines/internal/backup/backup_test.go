@@ -86,7 +86,12 @@ func TestCheckJob_DefragmentsOnlyStableCluster(t *testing.T) {
 	} {
 		s := newSource(t, bucketSpec)
 		change(s)
-		assert.Contains(t, jobOf(t, s, "").Spec.Template.Spec.InitContainers[0].Args, fmt.Sprint("--defragment=", name == "Stable"), name)
+		assert.Contains(
+			t,
+			jobOf(t, s, "").Spec.Template.Spec.InitContainers[0].Args,
+			fmt.Sprint("--defragment=", name == "Stable"),
+			name,
+		)
 		assert.Empty(t, s.ForRuns().Blocker, name)
 	}
 }
@@ -143,9 +148,13 @@ func TestWithDatabase_FollowsMeasurements(t *testing.T) {
 		used        int64
 		alarm, want string
 	}{
-		{79, "", "Healthy"}, {80, "", "NearlyFull"}, {77, "", "NearlyFull"}, {99, etcddb.AlarmNoSpace, "NotHealthy"},
+		{79, "", "Healthy"},
+		{80, "", "NearlyFull"},
+		{77, "", "NearlyFull"},
+		{99, etcddb.AlarmNoSpace, "NotHealthy"},
 		{0, "", "NotHealthy"}, // No member has responded.
-		{9, "", "Healthy"}, {9, etcddb.AlarmCorrupt, "NotHealthy"},
+		{9, "", "Healthy"},
+		{9, etcddb.AlarmCorrupt, "NotHealthy"},
 	} {
 		usage := etcddb.Usage{File: step.used, InUse: step.used, Quota: 100}
 		s.Catalog.Database.Update("1", etcddb.Maintenance{Usage: usage, Alarm: step.alarm})

@@ -121,8 +121,15 @@ func (s *Source) backupJob(run catalog.Run) *batchv1.Job {
 	mark := &all[len(all)-1]
 	mark.Args = append(mark.Args, "--require-signed-url")
 	return s.Job(runs.Role, run.ID, steps.BackupTimeout, &corev1.PodSpec{
-		ServiceAccountName: settings.ServiceAccount, InitContainers: slices.Clip(all[:len(all)-1]), Containers: all[len(all)-1:],
-		Volumes: append(steps.Volumes(settings.SnapshotLocation), steps.EmptyDir(steps.VolumeWork), steps.EmptyDir(volumeRestored), access),
+		ServiceAccountName: settings.ServiceAccount,
+		InitContainers:     slices.Clip(all[:len(all)-1]),
+		Containers:         all[len(all)-1:],
+		Volumes: append(
+			steps.Volumes(settings.SnapshotLocation),
+			steps.EmptyDir(steps.VolumeWork),
+			steps.EmptyDir(volumeRestored),
+			access,
+		),
 	})
 }
 
@@ -131,12 +138,17 @@ func (s *Source) verification() []corev1.Container {
 	const dataDir = "--data-dir=" + restoredPath + "/data"
 	b, usage := s.Steps(), s.Catalog.Database.Usage
 	mounts := []corev1.VolumeMount{
-		steps.ReadOnlySnapshots(), {Name: steps.VolumeWork, MountPath: steps.WorkPath, ReadOnly: true},
+		steps.ReadOnlySnapshots(),
+		{Name: steps.VolumeWork, MountPath: steps.WorkPath, ReadOnly: true},
 		{Name: volumeRestored, MountPath: restoredPath},
 	}
 	server := b.Step("etcd", mounts, dataDir, "--listen-client-urls="+etcdSocket, "--enable-grpc-gateway=false",
 		"--advertise-client-urls=http://127.0.0.1:2379", "--listen-peer-urls=http://127.0.0.1:2380", "--log-level=warn")
-	server.Image, server.Command, server.RestartPolicy = b.EtcdImage, []string{"etcd"}, new(corev1.ContainerRestartPolicyAlways)
+	server.Image, server.Command, server.RestartPolicy = b.EtcdImage, []string{
+		"etcd",
+	}, new(
+		corev1.ContainerRestartPolicyAlways,
+	)
 	// The measurement is not recent, so the limits allow for the whole quota.
 	size := steps.Size{LastSnapshot: usage.File, Quota: min(cmp.Or(usage.Quota, maxQuota), maxQuota)}
 	server.Resources = b.VerifyResources(size)
@@ -151,9 +163,10 @@ func (s *Source) verification() []corev1.Container {
 
 // etcdStep returns a container that connects to the live etcd.
 func (s *Source) etcdStep(name string, mounts []corev1.VolumeMount, args ...string) corev1.Container {
-	return s.Steps().Step(name, append(mounts, corev1.VolumeMount{Name: volumeAccess, MountPath: accessPath, ReadOnly: true}),
-		append(args, "--kubeconfig="+accessPath+"/kubeconfig", "--pki="+accessPath, "--storage="+s.identity().Storage,
-			"--nodes="+strings.Join(s.nodes(), ","), "--report="+steps.ReportPath)...)
+	return s.Steps().
+		Step(name, append(mounts, corev1.VolumeMount{Name: volumeAccess, MountPath: accessPath, ReadOnly: true}),
+			append(args, "--kubeconfig="+accessPath+"/kubeconfig", "--pki="+accessPath, "--storage="+s.identity().Storage,
+				"--nodes="+strings.Join(s.nodes(), ","), "--report="+steps.ReportPath)...)
 }
 
 // accessVolume contains the kubeconfig and key pairs. They are optional, so that a missing one does not block a check.

@@ -124,7 +124,10 @@ func (r BackupReconciler) startedJobs(ctx context.Context) ([]queue.Job, error) 
 }
 
 // findControlPlane reads the Cluster and returns its K0sControlPlane, or an empty object if there is none.
-func (r BackupReconciler) findControlPlane(ctx context.Context, run *runner.Runner) (*controlplanev1.K0sControlPlane, error) {
+func (r BackupReconciler) findControlPlane(
+	ctx context.Context,
+	run *runner.Runner,
+) (*controlplanev1.K0sControlPlane, error) {
 	cluster, controlPlane := &clusterv1.Cluster{}, &controlplanev1.K0sControlPlane{}
 	found, err := lookup(ctx, r.base.Client, run.State.Cluster, cluster)
 	if found {
@@ -137,7 +140,11 @@ func (r BackupReconciler) findControlPlane(ctx context.Context, run *runner.Runn
 }
 
 // observe applies the rules of the control plane controller, so a copy never connects to the original or its snapshots.
-func (r BackupReconciler) observe(ctx context.Context, run *runner.Runner, controlPlane *controlplanev1.K0sControlPlane) error {
+func (r BackupReconciler) observe(
+	ctx context.Context,
+	run *runner.Runner,
+	controlPlane *controlplanev1.K0sControlPlane,
+) error {
 	b := run.State
 	if err := run.ReadCatalog(ctx, controlPlane); err != nil || b.Inactive != "" {
 		return err
@@ -158,7 +165,14 @@ func (r BackupReconciler) observe(ctx context.Context, run *runner.Runner, contr
 
 // backupSource requires readOwnership. The caller adds the catalog.
 func (r *Reconciler) backupSource(o *observation) *backup.Source {
-	return &backup.Source{Params: o.Params, Now: o.now, Machines: o.machines, Paused: len(o.Paused) > 0, Image: r.Image, Restore: o.restores.Current}
+	return &backup.Source{
+		Params:   o.Params,
+		Now:      o.now,
+		Machines: o.machines,
+		Paused:   len(o.Paused) > 0,
+		Image:    r.Image,
+		Restore:  o.restores.Current,
+	}
 }
 
 // readBackups reads the catalog for the control plane controller. A paused control plane also reports missed backups.

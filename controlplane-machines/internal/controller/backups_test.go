@@ -50,7 +50,11 @@ func (f *fixture) runBackupJob(messages map[string]string) {
 		}
 		return all
 	}
-	pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses = exit(pod.Spec.InitContainers), exit(pod.Spec.Containers)
+	pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses = exit(
+		pod.Spec.InitContainers,
+	), exit(
+		pod.Spec.Containers,
+	)
 	f.updateStatus(pod)
 	advance()
 	f.reconcile()
@@ -69,7 +73,10 @@ func TestBackups_RunWithManagerRoleInRestrictedNamespace(t *testing.T) {
 	machine.Status.NodeRef.Name = machine.Name
 	f.updateStatus(&machine)
 	named := metav1.ObjectMeta{Namespace: f.namespace, Name: "first"}
-	request := &controlplanev1.K0sBackup{ObjectMeta: named, Spec: controlplanev1.K0sBackupSpec{ClusterName: f.cluster.Name}}
+	request := &controlplanev1.K0sBackup{
+		ObjectMeta: named,
+		Spec:       controlplanev1.K0sBackupSpec{ClusterName: f.cluster.Name},
+	}
 	env.Create(t, request, &corev1.Secret{ObjectMeta: named, StringData: map[string]string{steps.KeyEncryption: "key"}})
 	f.change(func(c *controlplanev1.K0sControlPlane) {
 		c.Spec.Backup.Bucket = backupv1.BucketSpec{URL: "s3://backups", SecretName: named.Name}
@@ -100,8 +107,14 @@ func TestBackups_RunWithManagerRoleInRestrictedNamespace(t *testing.T) {
 	for range 5 {
 		f.step()
 	}
-	assert.Contains(t, conditions.Get(f.controlPlane, controlplanev1.RollingOutCondition).Message, "waiting for a verified backup")
+	assert.Contains(
+		t,
+		conditions.Get(f.controlPlane, controlplanev1.RollingOutCondition).Message,
+		"waiting for a verified backup",
+	)
 	require.Equal(t, []string{machine.Name}, f.names())
-	f.runBackupJob(map[string]string{steps.ContainerSnapshot: snapshots.InfoFormat().Encode(snapshots.Info{Name: "a/2.db"})})
+	f.runBackupJob(
+		map[string]string{steps.ContainerSnapshot: snapshots.InfoFormat().Encode(snapshots.Info{Name: "a/2.db"})},
+	)
 	f.until("the upgrade", func() bool { return len(f.names()) == 2 })
 }

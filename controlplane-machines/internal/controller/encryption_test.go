@@ -23,7 +23,11 @@ func TestEncryption_ProtectsKeys(t *testing.T) {
 	secret := func(suffix string) *corev1.Secret { return get(f, "tiger-k0s-"+suffix, &corev1.Secret{}) }
 	original, names := secret("encryption"), f.names()
 	keys := encryption.Read(original.Data)
-	assert.Equal(t, keys.Keys.Names()[0], get(f, names[0], &bootstrapv1.K0sControllerConfig{}).Spec.SecretsEncryption.WriteKey)
+	assert.Equal(
+		t,
+		keys.Keys.Names()[0],
+		get(f, names[0], &bootstrapv1.K0sControllerConfig{}).Spec.SecretsEncryption.WriteKey,
+	)
 
 	require.NoError(t, env.Client.DeleteAllOf(t.Context(), &corev1.Secret{}, client.InNamespace(f.namespace)))
 	f.steps(4)

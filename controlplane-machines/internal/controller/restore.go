@@ -115,7 +115,8 @@ func (r *Reconciler) executeRestoreLive(ctx context.Context, cached *observation
 func (r *Reconciler) beforeStore(ctx context.Context, o *observation, next restore.Record) error {
 	op := next.Current
 	if op.Active() && next.Report.URL == "" && o.restores.Report.URL != "" {
-		return r.Applier.WithObserver(r.Events.Observer(o.ControlPlane, "its result is outdated")).Delete(ctx, o.Backups.StageJob(op))
+		return r.Applier.WithObserver(r.Events.Observer(o.ControlPlane, "its result is outdated")).
+			Delete(ctx, o.Backups.StageJob(op))
 	}
 	if op.Phase != restore.Fencing || o.restores.Current.Phase == restore.Fencing {
 		return nil
@@ -182,7 +183,12 @@ func (r *Reconciler) fence(ctx context.Context, o *observation) error {
 	return failed
 }
 
-func (r *Reconciler) releaseFenced(ctx context.Context, o *observation, deleted *clusterv1.Machine, cause string) error {
+func (r *Reconciler) releaseFenced(
+	ctx context.Context,
+	o *observation,
+	deleted *clusterv1.Machine,
+	cause string,
+) error {
 	machine := &clusterv1.Machine{}
 	if _, err := lookup(ctx, r.Live, o.objectKey(deleted.Name), machine); err != nil || machine.UID != deleted.UID {
 		return err
@@ -197,7 +203,12 @@ func (r *Reconciler) releaseFenced(ctx context.Context, o *observation, deleted 
 }
 
 // cleanUpRestore does not let a rejected Job block the control plane. The remaining copy is encrypted.
-func (r *Reconciler) cleanUpRestore(ctx context.Context, o *observation, step restore.Step, job restore.JobStatus) error {
+func (r *Reconciler) cleanUpRestore(
+	ctx context.Context,
+	o *observation,
+	step restore.Step,
+	job restore.JobStatus,
+) error {
 	op := o.restores.Current
 	problem, err := r.bucketSecretProblem(ctx, o)
 	if err != nil {

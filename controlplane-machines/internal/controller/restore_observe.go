@@ -93,7 +93,11 @@ func (o *observation) restoreInput(ctx context.Context, reader client.Reader) (r
 func (r *Reconciler) observeRestoreLive(ctx context.Context, o *observation) (*observation, restore.Input, error) {
 	live, reader := new(*o), &Reconciler{Client: r.Live, Watcher: NoWatches{}}
 	live.infrastructure = nil
-	err := errors.Join(live.readRestoreSecret(ctx, r.Live), live.readMachines(ctx, r.Live), reader.readInfrastructure(ctx, live))
+	err := errors.Join(
+		live.readRestoreSecret(ctx, r.Live),
+		live.readMachines(ctx, r.Live),
+		reader.readInfrastructure(ctx, live),
+	)
 	if err := cmp.Or(err, live.restoresErr); err != nil {
 		return nil, restore.Input{}, err
 	}
@@ -143,7 +147,11 @@ func (r *Reconciler) readRestoreJob(ctx context.Context, o *observation) (status
 	if len(pods.Items) == 0 {
 		status.Problem = steps.StartProblem(job, runner.Warning(ctx, r.Live, job))
 	} else {
-		status = r.readRestorePod(ctx, o, slices.MaxFunc(pods.Items, func(a, b corev1.Pod) int { return runner.ByAge(&a, &b) }))
+		status = r.readRestorePod(
+			ctx,
+			o,
+			slices.MaxFunc(pods.Items, func(a, b corev1.Pod) int { return runner.ByAge(&a, &b) }),
+		)
 	}
 	if steps.Failed(job) {
 		status.Failed, status.Problem = true, cmp.Or(status.Problem, "Job "+job.Name+" failed or timed out")
@@ -184,7 +192,9 @@ func (r *Reconciler) bucketSecretProblem(ctx context.Context, o *observation) (s
 // PreviewRestore describes the effects of a request. Like [Reconciler.Preview], it does not contact the workload cluster.
 func (r *Reconciler) PreviewRestore(ctx context.Context, request *controlplanev1.K0sRestore) ([]string, error) {
 	reader := &Reconciler{Client: r.Live, Live: r.Live, Watcher: NoWatches{}}
-	run := &runner.Runner{State: &runs.State{Cluster: client.ObjectKey{Namespace: request.Namespace, Name: request.Spec.ClusterName}}}
+	run := &runner.Runner{
+		State: &runs.State{Cluster: client.ObjectKey{Namespace: request.Namespace, Name: request.Spec.ClusterName}},
+	}
 	controlPlane, err := reader.Backups(nil).findControlPlane(ctx, run)
 	if err != nil || controlPlane.UID == "" {
 		return nil, cmp.Or(err, errors.New("spec.clusterName does not name a Cluster with a K0sControlPlane"))

@@ -92,7 +92,10 @@ func TestSnapshotRestore_PermitsPreviousVersion(t *testing.T) {
 	request := &controlplanev1.K0sRestore{
 		ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: "undo"},
 		Spec: controlplanev1.K0sRestoreSpec{
-			ClusterName: f.cluster.Name, Snapshot: oldSnapshot, Version: previous, Mode: controlplanev1.RestoreModeControllersLost,
+			ClusterName: f.cluster.Name,
+			Snapshot:    oldSnapshot,
+			Version:     previous,
+			Mode:        controlplanev1.RestoreModeControllersLost,
 		},
 	}
 	preview := func() string {

@@ -108,7 +108,9 @@ func (sc restoreScenario) run(trace func(string)) (violation string, interrupted
 		sim.updateCache()
 	}
 	sim.runRounds(restoreRounds)
-	if onlyCrash := len(sc.faults) == 1 && strings.HasPrefix(sc.faults[0], "crash"); onlyCrash && sim.restores.started != 1 {
+	if onlyCrash := len(sc.faults) == 1 &&
+		strings.HasPrefix(sc.faults[0], "crash"); onlyCrash &&
+		sim.restores.started != 1 {
 		sim.violate("the restore did not resume after a crash")
 	}
 	sim.recoverFromRestore()

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/shared/backup/rollback"
 	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
@@ -203,7 +204,8 @@ func requiredCoverage() []string {
 	}
 	for _, check := range decide.Checks() {
 		for _, reason := range check.WaitReasons {
-			if reason != decide.ReasonWaitingForOtherHooks { // Other hooks are not simulated.
+			// Other hooks are not simulated, and upgrade_backup_test.go simulates the backup before an upgrade.
+			if reason != decide.ReasonWaitingForOtherHooks && reason != rollback.WaitingForBackupReason {
 				list = append(list, "Wait "+reason)
 			}
 		}

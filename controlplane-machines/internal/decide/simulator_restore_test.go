@@ -49,7 +49,10 @@ type restores struct {
 
 func (sim *simulator) enableRestores() {
 	sim.restores = &restores{
-		jobs: map[string]int{}, copies: map[string]bool{}, confirmed: map[string]controlplanev1.RestoreMode{}, backupAt: never,
+		jobs:      map[string]int{},
+		copies:    map[string]bool{},
+		confirmed: map[string]controlplanev1.RestoreMode{},
+		backupAt:  never,
 	}
 	sim.recreateRestoreSecret(nil)
 	sim.updateSpec("backup", func(spec *controlplanev1.K0sControlPlaneSpec) {
@@ -98,7 +101,12 @@ func (sim *simulator) restoreInput(s *state.State) restore.Input {
 }
 
 // reconcileRestore reports whether the restore ends the reconcile.
-func (sim *simulator) reconcileRestore(s *state.State, workload *k0snode.Objects, before state.History, writes *writer) bool {
+func (sim *simulator) reconcileRestore(
+	s *state.State,
+	workload *k0snode.Objects,
+	before state.History,
+	writes *writer,
+) bool {
 	if sim.restores == nil {
 		return false
 	}
@@ -137,7 +145,12 @@ func (sim *simulator) takeBackup() {
 	if !r.backups.RequiredDue(required, now.Time) || !sim.reachable() {
 		return
 	}
-	entry := catalog.Entry{Name: sim.newName(), Time: now, Finished: now, Label: snapshots.Label{Purpose: required.Purpose}}
+	entry := catalog.Entry{
+		Name:     sim.newName(),
+		Time:     now,
+		Finished: now,
+		Label:    snapshots.Label{Purpose: required.Purpose},
+	}
 	if r.backupFails {
 		entry.Failure = "the bucket is full"
 	} else {
@@ -147,7 +160,10 @@ func (sim *simulator) takeBackup() {
 }
 
 func (sim *simulator) fence(op restore.Operation, writes *writer) {
-	old := slices.DeleteFunc(slices.Clone(sim.nodes), func(n *node) bool { return n.machine == nil || !slices.Contains(op.Old, n.name) })
+	old := slices.DeleteFunc(
+		slices.Clone(sim.nodes),
+		func(n *node) bool { return n.machine == nil || !slices.Contains(op.Old, n.name) },
+	)
 	for _, n := range old {
 		writes.write(func() { sim.deleteMachine(n) }, "deletes Machine %s", n.name)
 	}
@@ -215,7 +231,10 @@ func (sim *simulator) requestRestore(mode controlplanev1.RestoreMode) {
 	request := controlplanev1.K0sRestore{Spec: controlplanev1.K0sRestoreSpec{Snapshot: "a.db", Mode: mode}}
 	request.Name = fmt.Sprint("request-", len(r.manifests))
 	warnings := strings.Join(sim.restoreInput(sim.liveState(nil, state.History{})).Preview(&request), "\n")
-	if _, request.Spec.Confirmation, _ = strings.Cut(warnings, "set spec.confirmation to "); request.Spec.Confirmation == "" {
+	if _, request.Spec.Confirmation, _ = strings.Cut(
+		warnings,
+		"set spec.confirmation to ",
+	); request.Spec.Confirmation == "" {
 		return
 	}
 	for _, n := range sim.nodes {

@@ -125,7 +125,10 @@ func (c *cluster) issueCertificate(pair pki.Pair) error {
 	}
 	certificate, err := tls.X509KeyPair(pair.Cert, pair.Key)
 	c.etcdTLS = &tls.Config{
-		MinVersion: tls.VersionTLS12, ServerName: etcdHost, Certificates: []tls.Certificate{certificate}, RootCAs: x509.NewCertPool(),
+		MinVersion:   tls.VersionTLS12,
+		ServerName:   etcdHost,
+		Certificates: []tls.Certificate{certificate},
+		RootCAs:      x509.NewCertPool(),
 	}
 	c.etcdTLS.RootCAs.AddCert(ca.Certificate)
 	return err
@@ -174,14 +177,21 @@ func (m *member) peers(ctx context.Context) (int, error) {
 func (c *cluster) findRoute(ctx context.Context, node string) (*url.URL, error) {
 	selector := fields.Set{"spec.nodeName": node, "spec.hostNetwork": "true", "status.phase": string(corev1.PodRunning)}
 	// The watch cache has an index by Node.
-	pods, err := c.api.Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: selector.String(), ResourceVersion: "0"})
+	pods, err := c.api.Pods(metav1.NamespaceAll).
+		List(ctx, metav1.ListOptions{FieldSelector: selector.String(), ResourceVersion: "0"})
 	if err != nil {
 		return nil, fmt.Errorf("listing its pods: %w", err)
 	}
 	err = errors.New("no pod with hostNetwork is running on it; let kube-proxy, the CNI agent or another such DaemonSet " +
 		"tolerate the taints of the controllers")
 	for _, pod := range pods.Items[:min(len(pods.Items), maxRoutes)] {
-		route := c.api.RESTClient().Get().Namespace(pod.Namespace).Resource("pods").Name(pod.Name).SubResource("portforward").URL()
+		route := c.api.RESTClient().
+			Get().
+			Namespace(pod.Namespace).
+			Resource("pods").
+			Name(pod.Name).
+			SubResource("portforward").
+			URL()
 		if err = c.handshake(ctx, route); err == nil {
 			return route, nil
 		}

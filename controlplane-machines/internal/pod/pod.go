@@ -12,6 +12,8 @@ import (
 // Commands returns the subcommands.
 func Commands() command.Commands {
 	return command.Commands{
-		steps.ContainerMaintain: maintainCommand, steps.ContainerSnapshot: snapshotCommand, steps.ContainerVerify: verifyCommand,
+		steps.ContainerMaintain: maintainCommand,
+		steps.ContainerSnapshot: snapshotCommand,
+		steps.ContainerVerify:   verifyCommand,
 	}
 }

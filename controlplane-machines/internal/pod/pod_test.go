@@ -103,11 +103,26 @@ func (e *environment) startEtcd(members int) {
 		secure.Close()
 		plain.Close()
 		e.nodes, e.plain = append(e.nodes, secure.Listener.Addr().String()), cmp.Or(e.plain, plain.URL)
-		process := exec.CommandContext(e.t.Context(), filepath.Join(os.Getenv("KUBEBUILDER_ASSETS"), "etcd"), "--name="+name,
-			"--initial-cluster="+strings.Join(peers, ","), "--listen-peer-urls="+peerURL, "--initial-advertise-peer-urls="+peerURL,
-			"--listen-client-urls=https://"+e.nodes[i]+","+plain.URL, "--advertise-client-urls="+plain.URL,
-			"--cert-file=server.crt", "--key-file=server.key", "--trusted-ca-file=ca.crt", "--client-cert-auth",
-			"--unsafe-no-fsync", "--backend-batch-limit=1", fmt.Sprint("--quota-backend-bytes=", quota))
+		process := exec.CommandContext(
+			e.t.Context(),
+			filepath.Join(os.Getenv("KUBEBUILDER_ASSETS"), "etcd"),
+			"--name="+name,
+			"--initial-cluster="+strings.Join(
+				peers,
+				",",
+			),
+			"--listen-peer-urls="+peerURL,
+			"--initial-advertise-peer-urls="+peerURL,
+			"--listen-client-urls=https://"+e.nodes[i]+","+plain.URL,
+			"--advertise-client-urls="+plain.URL,
+			"--cert-file=server.crt",
+			"--key-file=server.key",
+			"--trusted-ca-file=ca.crt",
+			"--client-cert-auth",
+			"--unsafe-no-fsync",
+			"--backend-batch-limit=1",
+			fmt.Sprint("--quota-backend-bytes=", quota),
+		)
 		process.Dir = e.dir
 		require.NoError(e.t, process.Start())
 		e.t.Cleanup(func() { _ = process.Wait() })
@@ -196,7 +211,16 @@ func (e *environment) fill(size int64) (revision int64, err error) {
 func TestSnapshot_PassesThroughPortForwarding(t *testing.T) {
 	e := newEnvironment(t, 1)
 	take := func(storage string, nodes ...string) error {
-		return e.run(steps.ContainerSnapshot, nodes, "--storage="+storage, "--prefix=/registry", "--dir=a", "--label=", "--volume="+e.dir, "--work="+e.dir)
+		return e.run(
+			steps.ContainerSnapshot,
+			nodes,
+			"--storage="+storage,
+			"--prefix=/registry",
+			"--dir=a",
+			"--label=",
+			"--volume="+e.dir,
+			"--work="+e.dir,
+		)
 	}
 	require.ErrorContains(t, take("lion", e.nodes...), "another cluster responds")
 	require.ErrorContains(t, take("tiger", "bare"), "no pod with hostNetwork")
@@ -217,7 +241,13 @@ func TestSnapshot_PassesThroughPortForwarding(t *testing.T) {
 
 	verify := func(prefix, storage string) error {
 		return pod.Commands().Run(t.Context(),
-			[]string{steps.ContainerVerify, "--endpoint=" + e.plain, "--work=" + e.dir, "--prefix=" + prefix, "--storage=" + storage})
+			[]string{
+				steps.ContainerVerify,
+				"--endpoint=" + e.plain,
+				"--work=" + e.dir,
+				"--prefix=" + prefix,
+				"--storage=" + storage,
+			})
 	}
 	require.NoError(t, verify("/registry", "tiger"))
 	require.ErrorContains(t, verify("/registry", "lion"), "another cluster")

@@ -104,7 +104,8 @@ func (s Step) Mutates() bool { return s.Kind != Proceed && s.Kind != Wait }
 
 // NeedsNodes reports whether the next step depends on the Nodes in the Inventory.
 func (in Input) NeedsNodes() bool {
-	return in.Current.Phase == Starting || in.Current.Active() && !in.Current.Replacing() && in.Current.Minor < in.runningMinor()
+	return in.Current.Phase == Starting ||
+		in.Current.Active() && !in.Current.Replacing() && in.Current.Minor < in.runningMinor()
 }
 
 // Decide returns the next step.
@@ -137,7 +138,9 @@ func (in Input) deleteAbandoned() Step {
 		return Step{}
 	}
 	return execute(decide.Action{
-		Kind: decide.Delete, Machine: name, Message: "Deleting Machine " + name + ", whose restore ended before it could start",
+		Kind:    decide.Delete,
+		Machine: name,
+		Message: "Deleting Machine " + name + ", whose restore ended before it could start",
 	})
 }
 
@@ -172,7 +175,8 @@ func (in Input) cancelCause() string {
 	case slices.ContainsFunc(in.machines(), func(name string) bool { return !slices.Contains(op.Old, name) }):
 		return "a control plane Machine appeared that the request did not cover"
 	case op.Mode == "":
-		if !in.startsFromSnapshot() || op.From != in.ControlPlane.Spec.RestoreFrom || op.Minor != in.State.DesiredVersion.Minor() {
+		if !in.startsFromSnapshot() || op.From != in.ControlPlane.Spec.RestoreFrom ||
+			op.Minor != in.State.DesiredVersion.Minor() {
 			return "the spec changed, or the cluster already exists"
 		}
 	case op.Mode == controlplanev1.RestoreModeControllersLost && in.State.Reachable &&
@@ -240,7 +244,8 @@ func localHost(text string) string {
 		return ""
 	}
 	host := strings.TrimSuffix(parsed.Hostname(), ".")
-	if host == "localhost" || net.ParseIP(host).IsLoopback() || strings.HasSuffix(strings.TrimSuffix(host, ".cluster.local"), ".svc") {
+	if host == "localhost" || net.ParseIP(host).IsLoopback() ||
+		strings.HasSuffix(strings.TrimSuffix(host, ".cluster.local"), ".svc") {
 		return host
 	}
 	return ""
@@ -277,7 +282,10 @@ func (in Input) prepare() Step {
 	case in.blocker() != "":
 		return wait(in.blocker())
 	case in.NodesErr != nil:
-		return in.end(controlplanev1.RestoreFailedReason, "cannot check the versions of the workers: "+limits.Line(in.NodesErr.Error()))
+		return in.end(
+			controlplanev1.RestoreFailedReason,
+			"cannot check the versions of the workers: "+limits.Line(in.NodesErr.Error()),
+		)
 	case in.Current.Mode != controlplanev1.RestoreModeRollback:
 		return in.enter(Fencing, "Replacing any existing controllers")
 	case in.Current.Phase == Checking:
@@ -329,7 +337,9 @@ func (in Input) create() Step {
 	name := in.Current.Machine
 	for _, m := range in.State.Machines {
 		if m.IsPartial() && !m.IsDeleting() && (m.Name != name || m.IsOutdated()) {
-			return execute(decide.Action{Kind: decide.Delete, Machine: m.Name, Message: "Deleting partially created Machine " + m.Name})
+			return execute(
+				decide.Action{Kind: decide.Delete, Machine: m.Name, Message: "Deleting partially created Machine " + m.Name},
+			)
 		}
 	}
 	remaining := slices.DeleteFunc(slices.Concat(in.machines(), in.Infrastructure), func(other string) bool {
@@ -357,9 +367,15 @@ func (in Input) create() Step {
 func (in Input) awaitController() Step {
 	switch name, m := in.Current.Machine, in.State.Machine(in.Current.Machine); {
 	case m == nil || m.IsPartial():
-		return in.end(controlplanev1.RestoreFailedReason, "Machine "+name+" was deleted before it served the snapshot"+retryAdvice)
+		return in.end(
+			controlplanev1.RestoreFailedReason,
+			"Machine "+name+" was deleted before it served the snapshot"+retryAdvice,
+		)
 	case in.State.Reachable && m.IsHealthy() && in.NodesErr != nil:
-		return in.end(controlplanev1.RestoredReason, "Cannot compare the Machines with the Nodes: "+limits.Line(in.NodesErr.Error()))
+		return in.end(
+			controlplanev1.RestoredReason,
+			"Cannot compare the Machines with the Nodes: "+limits.Line(in.NodesErr.Error()),
+		)
 	case in.State.Reachable && m.IsHealthy():
 		return in.end(controlplanev1.RestoredReason, in.Inventory.Mismatches())
 	case in.State.JoinTimeLeft(m) <= 0:

@@ -107,9 +107,11 @@ func (in Input) evaluate(object *controlplanev1.K0sRestore) Step {
 		return Step{Kind: Store, Record: in.Record, Result: result.Result, Message: describe(result)}
 	}
 	in.Results = in.Results.With(result)
-	return in.start(Operation{Mode: modeOf(object), Minor: in.request(object).Minor(), From: controlplanev1.RestoreFromSpec{
-		SnapshotLocation: in.ControlPlane.Spec.Backup.SnapshotLocation, Snapshot: object.Spec.Snapshot,
-	}})
+	return in.start(
+		Operation{Mode: modeOf(object), Minor: in.request(object).Minor(), From: controlplanev1.RestoreFromSpec{
+			SnapshotLocation: in.ControlPlane.Spec.Backup.SnapshotLocation, Snapshot: object.Spec.Snapshot,
+		}},
+	)
 }
 
 func (in Input) start(op Operation) Step {
@@ -187,7 +189,10 @@ func (in Input) Condition(object *controlplanev1.K0sRestore, progress string) co
 			"spec.confirmation is not set; kubectl create --dry-run=server prints the value for a new K0sRestore")
 	case !known:
 		request := in.request(object)
-		return conditions.False(controlplanev1.RestoreSkippedReason, cmp.Or(request.CheckConfirmation(), errNotEvaluated).Error())
+		return conditions.False(
+			controlplanev1.RestoreSkippedReason,
+			cmp.Or(request.CheckConfirmation(), errNotEvaluated).Error(),
+		)
 	case result.Active():
 		return conditions.Unknown(result.Result, progress)
 	case result.Result == controlplanev1.RestoredReason:

@@ -75,8 +75,17 @@ func TestDecide_PublishesSnapshotOnlyAfterFencing(t *testing.T) {
 		},
 	} {
 		in := restore.Input{
-			Params: desired.Params{Cluster: &clusterv1.Cluster{}, ControlPlane: &controlplanev1.K0sControlPlane{}}, Record: fenced(),
-			State: &state.State{Now: fenced().Current.Started, DesiredVersion: version, HasCertificates: true, HasEndpoint: true},
+			Params: desired.Params{
+				Cluster:      &clusterv1.Cluster{},
+				ControlPlane: &controlplanev1.K0sControlPlane{},
+			},
+			Record: fenced(),
+			State: &state.State{
+				Now:             fenced().Current.Started,
+				DesiredVersion:  version,
+				HasCertificates: true,
+				HasEndpoint:     true,
+			},
 		}
 		change(&in)
 		step := restore.Decide(in)
@@ -92,7 +101,10 @@ func TestDecide_SelectsWorkingFailureDomain(t *testing.T) {
 	} {
 		in := restore.Input{
 			Params: desired.Params{Cluster: &clusterv1.Cluster{}, ControlPlane: &controlplanev1.K0sControlPlane{}},
-			Record: restore.Record{UID: "secret"}, Requests: []controlplanev1.K0sRestore{{Spec: controlplanev1.K0sRestoreSpec{Snapshot: "a.db", Mode: mode}}},
+			Record: restore.Record{
+				UID: "secret",
+			},
+			Requests: []controlplanev1.K0sRestore{{Spec: controlplanev1.K0sRestoreSpec{Snapshot: "a.db", Mode: mode}}},
 			State: &state.State{
 				HasClusterUID: true, Etcd: state.Etcd{Managed: true}, FailureDomains: []string{"a", "b"},
 				Reachable: mode == controlplanev1.RestoreModeRollback,
@@ -100,7 +112,10 @@ func TestDecide_SelectsWorkingFailureDomain(t *testing.T) {
 			},
 		}
 		in.ControlPlane.Spec.Backup.Bucket.URL = "s3://a"
-		_, in.Requests[0].Spec.Confirmation, _ = strings.Cut(strings.Join(in.Preview(&in.Requests[0]), ""), "spec.confirmation to ")
+		_, in.Requests[0].Spec.Confirmation, _ = strings.Cut(
+			strings.Join(in.Preview(&in.Requests[0]), ""),
+			"spec.confirmation to ",
+		)
 		assert.Equal(t, want, restore.Decide(in).Record.Current.FailureDomain)
 	}
 }

@@ -72,7 +72,11 @@ func Upgrade(p desired.Params, machines []*clusterv1.Machine) rollback.Upgrade {
 	if spec.Backup.Name() == "" || RecordedClusterUID(p.ControlPlane, p.Cluster) == "" {
 		return rollback.Upgrade{}
 	}
-	upgrade := rollback.Upgrade{Location: spec.Backup.Name(), Version: spec.Version, Annotations: p.ControlPlane.Annotations}
+	upgrade := rollback.Upgrade{
+		Location:    spec.Backup.Name(),
+		Version:     spec.Version,
+		Annotations: p.ControlPlane.Annotations,
+	}
 	for _, machine := range machines {
 		version, _ := k0sversion.Parse(machine.Spec.Version)
 		upgrade.Deployed = max(upgrade.Deployed, version.Minor(), records.InPlace.Get(machine).Version.Minor())

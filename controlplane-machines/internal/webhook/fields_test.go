@@ -114,7 +114,7 @@ func effects(t *testing.T, before, after desired.Params) []string {
 			"Restore":       {step.Record.Current},
 			"Jobs":          {job},
 			"NewMachines":   {config, desired.Machine(p, desired.MachineOptions{}, "").Spec.InfrastructureRef},
-			"Encryption":    {state.Objects{ControlPlane: p.ControlPlane, Cluster: p.Cluster}.EncryptionInput(nil)},
+			"Encryption":    {state.Objects{ControlPlane: p.ControlPlane, Cluster: p.Cluster}.EncryptionInput(nil).Generation},
 			"InPlace":       {desired.MachineInPlace(p, machine), desired.KubeconfigMetadata(p)},
 			"ClusterConfig": {configuration.ClusterWide},
 			"Decisions":     {s.Replicas, s.Strategy, s.Remediation, s.Updates.StageTimeout},

@@ -19,6 +19,8 @@ func FuzzAdmission(f *testing.F) {
 	management := fake.NewClientBuilder().WithScheme(testenv.MustScheme(controlplanev1.AddToScheme)).
 		WithObjects(scaled, testenv.Cluster("default")).Build()
 	fuzzing.Admission(f, management, webhook.ControlPlane{}.SetupWithManager,
+		`{apiVersion: controlplane.cluster.x-k8s.io/v1beta2, kind: K0sRestore, metadata: {namespace: default},
+		  spec: {clusterName: tiger, mode: Rollback, snapshot: a/20261220T101500Z-1.db, confirmation: discard-a}}`,
 		`{apiVersion: autoscaling/v1, kind: Scale, spec: {replicas: 2}}`, `
 apiVersion: controlplane.cluster.x-k8s.io/v1beta2
 kind: K0sControlPlane

@@ -29,7 +29,10 @@ func (c ControlPlane) remainingVersions(
 	ctx context.Context, controlPlane *controlplanev1.K0sControlPlane, target k0sversion.Version,
 ) []clusterv1.StatusVersion {
 	key, secret := client.ObjectKey{Namespace: controlPlane.Namespace}, &corev1.Secret{}
-	if key.Name = staged.SecretName(state.OwnerName(controlPlane)); c.Reader != nil && c.Reader.Get(ctx, key, secret) == nil {
+	if key.Name = staged.SecretName(
+		state.OwnerName(controlPlane),
+	); c.Reader != nil &&
+		c.Reader.Get(ctx, key, secret) == nil {
 		if stored, _ := restore.Read(secret); stored.Current.Active() && stored.Current.Minor == target.Minor() {
 			return nil
 		}
@@ -46,7 +49,9 @@ func validateRestoreFrom(before, after *controlplanev1.K0sControlPlane) field.Er
 		return field.ErrorList{field.Invalid(path, from.Snapshot,
 			"requires managed etcd; restore kine or an external etcd with its own tools")}
 	case before != nil && before.Initialized() && before.Spec.RestoreFrom.Snapshot != from.Snapshot:
-		return field.ErrorList{field.Invalid(path, from.Snapshot, "applies only to a new cluster; create a K0sRestore instead")}
+		return field.ErrorList{
+			field.Invalid(path, from.Snapshot, "applies only to a new cluster; create a K0sRestore instead"),
+		}
 	}
 	return nil
 }

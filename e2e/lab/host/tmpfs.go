@@ -21,7 +21,7 @@ func EnsureTmpfs(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("creating the tmpfs mount point: %w", err)
 	}
-	if err := kernel.MountTmpfs(dir, "mode=0755,size=2g"); err != nil {
+	if err := kernel.MountTmpfs(dir, "mode=0755,size=4g"); err != nil {
 		return fmt.Errorf("mounting tmpfs on %s: %w", dir, err)
 	}
 	return nil

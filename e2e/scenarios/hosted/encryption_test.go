@@ -121,11 +121,19 @@ func (f *encryptionFixture) create(t *testing.T, _ framework.Cluster) {
 		kubectl wait machinedeployment vault-workers --for=jsonpath={.status.readyReplicas}=1 --timeout=10m`)
 	var secrets strings.Builder
 	for _, name := range strings.Fields("canary heartbeat a b c d e f g h i j k l m n o p q r s t") { // More than one page.
-		fmt.Fprintf(&secrets, "---\napiVersion: v1\nkind: Secret\nmetadata: {name: %s}\nimmutable: %t\nstringData: {key: %s}\n",
-			"'"+name+"'", name == "a", knownSecret)
+		fmt.Fprintf(
+			&secrets,
+			"---\napiVersion: v1\nkind: Secret\nmetadata: {name: %s}\nimmutable: %t\nstringData: {key: %s}\n",
+			"'"+name+"'",
+			name == "a",
+			knownSecret,
+		)
 	}
 	f.write(t, "secrets.yaml", secrets.String())
-	f.eventually(t, "workload apply -f secrets.yaml; workload get pod hello || workload run hello --image="+workerimages.Hello)
+	f.eventually(
+		t,
+		"workload apply -f secrets.yaml; workload get pod hello || workload run hello --image="+workerimages.Hello,
+	)
 	f.eventually(t, "workload logs hello | grep hello")
 	f.assertPlainText(t, f.backUp(t, "plain"), true)
 	key, err := age.GenerateX25519Identity()
@@ -165,7 +173,10 @@ func (f *encryptionFixture) restore(t *testing.T, _ framework.Cluster) {
 	t.Log(f.eventually(t, `kubectl get k0smcp vault -o 'jsonpath={.status.conditions[?(@.type=="Available")].message}' |
 		grep 'does not decrypt'`))
 	assert.Empty(t, f.sh(t, "kubectl get secrets vault-ca vault-k0s-encryption --ignore-not-found"))
-	f.sh(t, "kubectl delete secret backup-key; kubectl create secret generic backup-key --from-file=encryption-key=backup.key")
+	f.sh(
+		t,
+		"kubectl delete secret backup-key; kubectl create secret generic backup-key --from-file=encryption-key=backup.key",
+	)
 	f.waitForData(t, "generation 1")
 	f.sh(t, `kubectl patch pv `+volume+` -p '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}'`)
 }

@@ -63,12 +63,21 @@ func startIssuer(t *testing.T) (url string, ca []byte, token string) {
 	require.NoError(t, err)
 	key, encode := pair.PrivateKey.(*rsa.PrivateKey), base64.RawURLEncoding.EncodeToString
 	server := framework.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":%[1]q,"keys":[{"kty":"RSA","e":"AQAB","n":%q}]}`, url, encode(key.N.Bytes()))
+		_, _ = fmt.Fprintf(
+			w,
+			`{"issuer":%q,"jwks_uri":%[1]q,"keys":[{"kty":"RSA","e":"AQAB","n":%q}]}`,
+			url,
+			encode(key.N.Bytes()),
+		)
 	}))
 	url, server.TLS = "https://"+server.Listener.Addr().String(), &tls.Config{Certificates: []tls.Certificate{pair}}
 	server.StartTLS()
-	token = encode([]byte(`{"alg":"RS256"}`)) + "." + encode(fmt.Appendf(nil,
-		`{"iss":%q,"aud":"tiger","exp":%d,"email":"ada@example.com","groups":["developers"]}`, url, time.Now().Add(time.Hour).Unix()))
+	token = encode([]byte(`{"alg":"RS256"}`)) + "." + encode(fmt.Appendf(
+		nil,
+		`{"iss":%q,"aud":"tiger","exp":%d,"email":"ada@example.com","groups":["developers"]}`,
+		url,
+		time.Now().Add(time.Hour).Unix(),
+	))
 	digest := sha256.Sum256([]byte(token))
 	signature, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, digest[:])
 	require.NoError(t, err)

@@ -112,7 +112,12 @@ func withKey(t *testing.T, letter string) framework.Change {
 }
 
 func (u *importer) incompatible(t *testing.T, cluster framework.Cluster) {
-	blocked := framework.Condition{Kind: "K0smotronControlPlane", Name: u.cluster, Type: "ConfigurationApplied", Status: "False"}
+	blocked := framework.Condition{
+		Kind:   "K0smotronControlPlane",
+		Name:   u.cluster,
+		Type:   "ConfigurationApplied",
+		Status: "False",
+	}
 	u.create(t, framework.Patch("Cluster", `{spec: {clusterNetwork: {services: {cidrBlocks: [10.128.0.0/16]}}}}`))
 	for _, text := range []string{`the source used "10.96.0.0/12"`, "aescbc:one", `Helm charts ["kept"]`} {
 		cluster.WaitForMessage(t, blocked, text, timeout)

@@ -24,8 +24,15 @@ func TestLargeSnapshot(t *testing.T) {
 	}
 	lab.RequireRealK0s(t)
 	f := &restoreFixture{bucket: lab.StartOwnBucket(t, "large-backups", bucketPort+10), dir: t.TempDir()}
-	f.cluster = lab.CreateOnMachines(t, "large",
-		framework.Patch("K0sControlPlane", `{spec: {replicas: 1}}`), framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`))
+	f.cluster = lab.CreateOnMachines(
+		t,
+		"large",
+		framework.Patch(
+			"K0sControlPlane",
+			`{spec: {replicas: 1}}`,
+		),
+		framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`),
+	)
 	f.cluster.WaitForStable(t, 1, 2*creationTimeout)
 	f.saveKubeconfig(t)
 	f.eventually(t, "workload get pods --all-namespaces --field-selector=spec.hostNetwork=true | grep Running")

@@ -36,8 +36,11 @@ func TestEncryption(t *testing.T) {
 
 	cluster.Step(t, "Rotate", func(t *testing.T, _ framework.Cluster) {
 		defer framework.ReadSecrets(t, filepath.Join(f.dir, "workload"))()
-		commands := strings.ReplaceAll(page.Commands(t, filepath.Join(lab.Paths.Repo, "docs", "encryption.md"), "Rotating the key"),
-			"k0smotroncontrolplane tiger", "k0scontrolplane "+cluster.Name)
+		commands := strings.ReplaceAll(
+			page.Commands(t, filepath.Join(lab.Paths.Repo, "docs", "encryption.md"), "Rotating the key"),
+			"k0smotroncontrolplane tiger",
+			"k0scontrolplane "+cluster.Name,
+		)
 		patch, _, _ := strings.Cut(commands, "\n")
 		assert.Contains(t, f.sh(t, patch+" --dry-run=server 2>&1"), "replaces 1 Machine (secretsEncryption)")
 		f.sh(t, commands)

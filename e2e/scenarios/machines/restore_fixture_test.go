@@ -84,7 +84,12 @@ func waitForResult(t *testing.T, object string) (reason, message string) {
 	start, last := time.Now(), ""
 	for ; !strings.HasPrefix(last, "True") && !strings.HasPrefix(last, "False"); time.Sleep(2 * time.Second) {
 		require.Less(t, time.Since(start), 10*time.Minute, last)
-		if now := lab.Kubectl(t, "get", object, `-o=jsonpath={.status.conditions[*]['status','reason','message']}`); now != last {
+		if now := lab.Kubectl(
+			t,
+			"get",
+			object,
+			`-o=jsonpath={.status.conditions[*]['status','reason','message']}`,
+		); now != last {
 			last = now
 			t.Logf("%s after %.0f s: %s", object, time.Since(start).Seconds(), now)
 		}

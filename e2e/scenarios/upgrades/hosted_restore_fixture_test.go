@@ -61,7 +61,10 @@ func (f *hostedRestores) connect(t *testing.T, cluster framework.Cluster) {
 
 func (f *hostedRestores) mustRun(t *testing.T, args ...string) string {
 	t.Helper()
-	output, err := command.Output(t.Context(), lab.Paths.Kubernetes("kubectl"), append(args, "--kubeconfig="+f.kubeconfig)...)
+	output, err := command.Output(
+		t.Context(),
+		lab.Paths.Kubernetes("kubectl"),
+		append(args, "--kubeconfig="+f.kubeconfig)...)
 	require.NoError(t, err)
 	return output
 }
@@ -112,14 +115,24 @@ func (f *hostedRestores) waitForRollback(t *testing.T, cluster framework.Cluster
 			done = cluster.CheckCondition(t, request.With("True")) == nil
 		}
 	}
-	t.Logf("The rollback took %s, with %s of API downtime", time.Since(start).Round(time.Second), longest.Round(time.Second))
+	t.Logf(
+		"The rollback took %s, with %s of API downtime",
+		time.Since(start).Round(time.Second),
+		longest.Round(time.Second),
+	)
 	lab.Kubectl(t, "wait", "k0smotroncontrolplane", cluster.Name, "--for=condition=Available", "--timeout=15m")
 	return lab.Kubectl(t, "get", request.Kind, request.Name, "--output=jsonpath={.status.undoSnapshot}")
 }
 
 func restoreManifest(name, spec string) string {
-	return fmt.Sprintf("apiVersion: controlplane.cluster.x-k8s.io/v1beta2\nkind: %s\nmetadata: {namespace: %s, name: %s}\n"+
-		"spec: {%s}", framework.RestoreKind, framework.Namespace, name, spec)
+	return fmt.Sprintf(
+		"apiVersion: controlplane.cluster.x-k8s.io/v1beta2\nkind: %s\nmetadata: {namespace: %s, name: %s}\n"+
+			"spec: {%s}",
+		framework.RestoreKind,
+		framework.Namespace,
+		name,
+		spec,
+	)
 }
 
 // confirmRestore creates a request with the confirmation from its dry run, and returns its condition and spec.

@@ -124,7 +124,14 @@ func (f *hostedRestores) upgradeAndReturn(t *testing.T, cluster framework.Cluste
 	cluster.SetHostedRelease(t, to)
 	applied := framework.Condition{Kind: "K0smotronControlPlane", Name: cluster.Name, Type: "ConfigurationApplied"}
 	cluster.WaitForMessage(t, applied.With("False"), "waiting for a verified backup", time.Minute)
-	lab.Kubectl(t, "wait", applied.Kind, cluster.Name, "--for=jsonpath={.status.version}="+to.Kubernetes(), "--timeout=15m")
+	lab.Kubectl(
+		t,
+		"wait",
+		applied.Kind,
+		cluster.Name,
+		"--for=jsonpath={.status.version}="+to.Kubernetes(),
+		"--timeout=15m",
+	)
 	snapshot := lab.Kubectl(t, "get", applied.Kind, cluster.Name, "--output=jsonpath={.status.backup.lastVerified.name}")
 	require.Contains(t, snapshot, "-upgrade.db")
 	cluster.WaitForCondition(t, applied.With("True"), rolloutTimeout)

@@ -54,9 +54,19 @@ func (o *options) parse(name string, args []string) error {
 	flags.StringVar(&o.report, "report", "", "File to which the listing is written for the manager.")
 	flags.DurationVar(&o.timeout, "timeout", commandTimeout, "Time limit for the subcommand.")
 	flags.StringVar(&o.staging.Copy, "copy", "", "Name of the copy that a machine downloads.")
-	flags.StringVar(&o.staging.Target.Storage, "storage", "", "Required UID of the kube-system namespace; empty accepts any UID.")
+	flags.StringVar(
+		&o.staging.Target.Storage,
+		"storage",
+		"",
+		"Required UID of the kube-system namespace; empty accepts any UID.",
+	)
 	flags.StringVar(&o.staging.Target.Prefix, "prefix", "", "Required etcd key prefix.")
-	flags.BoolVar(&o.requireSignedURL, "require-signed-url", false, "Verify that a machine could download from the bucket.")
+	flags.BoolVar(
+		&o.requireSignedURL,
+		"require-signed-url",
+		false,
+		"Verify that a machine could download from the bucket.",
+	)
 	return flags.Parse(args)
 }
 
@@ -112,7 +122,9 @@ func Run(ctx context.Context, args []string) error {
 
 func (o *options) stage(ctx context.Context, store *Store) error {
 	in := o.staging
-	in.Snapshot, in.Dir, in.Key, in.Target.Now = o.snapshot, o.volume, staged.Key(os.Getenv(staged.EnvKey)), clock.RealClock{}.Now()
+	in.Snapshot, in.Dir, in.Key, in.Target.Now = o.snapshot, o.volume, staged.Key(
+		os.Getenv(staged.EnvKey),
+	), clock.RealClock{}.Now()
 	report, err := store.Stage(ctx, in)
 	if err == nil {
 		_, err = fmt.Fprintln(os.Stdout, in.Key.Seal(report))

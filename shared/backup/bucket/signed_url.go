@@ -24,11 +24,12 @@ func (s *Store) CheckSignedURL(ctx context.Context, name string) error {
 
 // fetch passes the content of a signed URL to read. Its errors do not contain the signature.
 func fetch(ctx context.Context, signed string, read func(io.Reader) error) error {
+	//nolint:gosec // This runs in the tenant's Job, not in a manager.
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, signed, nil)
 	if err != nil {
 		return errors.New("the URL is invalid")
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := http.DefaultClient.Do(request) //nolint:gosec // See above.
 	if err != nil {
 		return errors.Unwrap(err)
 	}

@@ -54,7 +54,10 @@ func (s *Store) Stage(ctx context.Context, in Staging) (staged.Report, error) {
 		return staged.Report{}, fmt.Errorf("uploading the copy for the machine: %w", err)
 	}
 	if err := checkDownload(ctx, report); err != nil {
-		return staged.Report{}, fmt.Errorf("downloading the copy through its signed URL: %w", errors.Join(err, s.Unstage(ctx, in.Copy)))
+		return staged.Report{}, fmt.Errorf(
+			"downloading the copy through its signed URL: %w",
+			errors.Join(err, s.Unstage(ctx, in.Copy)),
+		)
 	}
 	return report, nil
 }
@@ -70,7 +73,12 @@ func (s *Store) putCopy(ctx context.Context, in Staging) (string, error) {
 	_, _ = rand.Read(iv[:]) // It never fails.
 	hash := sha256.New()
 	content := io.MultiReader(bytes.NewReader(iv[:]), cipher.StreamReader{S: in.Key.FileCipher(iv), R: file})
-	err = s.bucket.Upload(ctx, in.Copy, io.TeeReader(content, hash), &blob.WriterOptions{ContentType: "application/octet-stream"})
+	err = s.bucket.Upload(
+		ctx,
+		in.Copy,
+		io.TeeReader(content, hash),
+		&blob.WriterOptions{ContentType: "application/octet-stream"},
+	)
 	return hex.EncodeToString(hash.Sum(nil)), err
 }
 

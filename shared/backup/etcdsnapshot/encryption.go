@@ -52,7 +52,8 @@ func (s *Snapshotter) opensTo(sealed []byte, cluster snapshots.Record) bool {
 		return false
 	}
 	opened, err := snapshots.Record{Storage: cluster.Storage, Sealed: sealed}.OpenWith(keys.Identities[:1])
-	return err == nil && reflect.DeepEqual(opened.Pairs, cluster.Pairs) && maps.EqualFunc(opened.Keys, cluster.Keys, bytes.Equal)
+	return err == nil && reflect.DeepEqual(opened.Pairs, cluster.Pairs) &&
+		maps.EqualFunc(opened.Keys, cluster.Keys, bytes.Equal)
 }
 
 func hashOf(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(text))) }
@@ -78,7 +79,10 @@ func CheckRecord(work, prefix string) error {
 		}
 		return err
 	}
-	if err := ViewKeys(filepath.Join(work, File), func(keys *bbolt.Bucket) error { return keys.ForEach(replay) }); err != nil {
+	if err := ViewKeys(
+		filepath.Join(work, File),
+		func(keys *bbolt.Bucket) error { return keys.ForEach(replay) },
+	); err != nil {
 		return fmt.Errorf("reading the snapshot: %w", err)
 	}
 	if hashOf(stored) != info.RecordHash {

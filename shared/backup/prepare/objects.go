@@ -34,7 +34,10 @@ const (
 // isObsolete reports whether a key describes the old controllers, or must not take effect again.
 func isObsolete(key string) bool {
 	return slices.ContainsFunc([]string{
-		"/autopilot.k0sproject.io/controlnodes/", "/etcd.k0sproject.io/etcdmembers/", "/leases/kube-node-lease/k0s-ctrl-", "/masterleases/",
+		"/autopilot.k0sproject.io/controlnodes/",
+		"/etcd.k0sproject.io/etcdmembers/",
+		"/leases/kube-node-lease/k0s-ctrl-",
+		"/masterleases/",
 		"/autopilot.k0sproject.io/plans/",
 		"/secrets/kube-system/bootstrap-token-", // A token may have been revoked after the snapshot.
 	}, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
@@ -59,7 +62,10 @@ func scan(keys *bbolt.Bucket, prefix string) (objects, error) {
 		}
 		switch key := strings.TrimPrefix(string(pair.Key), prefix); {
 		case strings.HasPrefix(key, nodes):
-			found[key] = object{revisions: append(found[key].revisions, bytes.Clone(revision)), obsolete: isController(pair.Value)}
+			found[key] = object{
+				revisions: append(found[key].revisions, bytes.Clone(revision)),
+				obsolete:  isController(pair.Value),
+			}
 		case isObsolete(key), key == leaderLease, key == memberCRD, key == snapshots.RecordKey:
 			found[key] = object{append(found[key].revisions, bytes.Clone(revision)), pair, isObsolete(key)}
 		}

@@ -110,7 +110,13 @@ func (r *Runner) ReadCatalog(ctx context.Context, controlPlane client.Object) (e
 func (r *Runner) ReadLocation(ctx context.Context, live client.Reader) (err error) {
 	b, location := r.State, r.State.ControlPlane.Settings
 	if location.ClaimName != "" {
-		if b.Claim, err = find(ctx, live, b.Cluster.Namespace, location.ClaimName, &corev1.PersistentVolumeClaim{}); b.Claim != nil {
+		if b.Claim, err = find(
+			ctx,
+			live,
+			b.Cluster.Namespace,
+			location.ClaimName,
+			&corev1.PersistentVolumeClaim{},
+		); b.Claim != nil {
 			b.RestorePods, err = r.listPods(ctx, r.Cache, client.MatchingLabels{contract.RoleLabel: runs.RestoreRole})
 		}
 	}
@@ -212,7 +218,12 @@ func ByAge(a, b metav1.Object) int {
 }
 
 // find returns nil if the object does not exist or cannot be read.
-func find[T client.Object](ctx context.Context, from client.Reader, namespace, name string, object T) (none T, _ error) {
+func find[T client.Object](
+	ctx context.Context,
+	from client.Reader,
+	namespace, name string,
+	object T,
+) (none T, _ error) {
 	if err := from.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, object); err != nil {
 		return none, client.IgnoreNotFound(fmt.Errorf("getting %s %s: %w", reflect.TypeFor[T]().Elem().Name(), name, err))
 	}

@@ -35,7 +35,12 @@ type Options struct {
 func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	flags.IntVar(&o.MaxBackups, queue.LimitFlag, queue.DefaultLimit,
 		"Maximum number of backup and check Jobs that run at the same time. One namespace can use half, rounded up.")
-	flags.StringVar(&o.Image, "pod-image", "", "Image for the helper containers. Defaults to the image of the manager's pod.")
+	flags.StringVar(
+		&o.Image,
+		"pod-image",
+		"",
+		"Image for the helper containers. Defaults to the image of the manager's pod.",
+	)
 }
 
 // Check validates the flags.

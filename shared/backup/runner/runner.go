@@ -65,7 +65,9 @@ func Watch(mgr ctrl.Manager, b *ctrl.Builder, slots *queue.Queue) {
 
 // PodSelector matches the pods of backup and restore Jobs.
 func PodSelector() labels.Selector {
-	selector, _ := labels.Parse(contract.RoleLabel + " in (" + runs.Role + "," + runs.RestoreRole + ")") // A valid constant.
+	selector, _ := labels.Parse(
+		contract.RoleLabel + " in (" + runs.Role + "," + runs.RestoreRole + ")",
+	) // A valid constant.
 	return selector
 }
 

@@ -109,5 +109,9 @@ type State struct {
 // Dir returns the directory for a cluster's snapshots. It is unchanged after a move or a management cluster restore. A
 // reinitialized cluster, or a copy with other CAs or another address, has its own and cannot prune the original's.
 func Dir(cluster types.NamespacedName, id identity.Record) string {
-	return fmt.Sprintf("%s/%.5x", cluster, sha256.Sum256(fmt.Appendln(nil, id.Storage, id.Keys[pki.KubernetesCA], id.Endpoint.Host)))
+	return fmt.Sprintf(
+		"%s/%.5x",
+		cluster,
+		sha256.Sum256(fmt.Appendln(nil, id.Storage, id.Keys[pki.KubernetesCA], id.Endpoint.Host)),
+	)
 }

@@ -71,7 +71,11 @@ func TestFormats(t *testing.T) {
 		},
 		Pairs: map[pki.Purpose]pki.Pair{pki.KubernetesCA: {Cert: []byte("a"), Key: []byte("b")}},
 	})
-	testenv.GoldenRecord(t, snapshots.InfoFormat(), snapshots.Info{Name: "tiger/1.db", Size: 1, Revision: 2, Keys: 3, RecordHash: "ab"})
+	testenv.GoldenRecord(
+		t,
+		snapshots.InfoFormat(),
+		snapshots.Info{Name: "tiger/1.db", Size: 1, Revision: 2, Keys: 3, RecordHash: "ab"},
+	)
 	testenv.GoldenRecord(t, snapshots.ListingFormat(),
 		snapshots.Listing{Snapshots: []snapshots.Listed{{File: "1.db", Size: 1, Unreadable: true}}})
 	assert.Equal(t, "k0smotron.io/cluster", snapshots.RecordFormat().Key)

@@ -92,6 +92,7 @@ func (k Key) reportCipher() cipher.AEAD {
 
 // Seal returns the log line for a report.
 func (k Key) Seal(report Report) string {
+	//nolint:gosec // The cipher generates a random nonce.
 	sealed := k.reportCipher().Seal(nil, nil, []byte(ReportFormat().Encode(report)), nil)
 	return reportPrefix + base64.StdEncoding.EncodeToString(sealed)
 }

@@ -30,10 +30,24 @@ func TestFormats(t *testing.T) {
 		Minor: 36, Network: map[string]string{"provider": "calico"}, Charts: []string{"a"},
 		Samples: []snapshots.Sample{{Resource: "secrets", Provider: "aescbc", Name: "a", Path: "/a", Ciphertext: []byte{1}}},
 	}
-	sample.Record.Keys, sample.Record.KeyNames, sample.Record.Sealed = map[string][]byte{"a": {0}}, []string{"a"}, []byte("age")
+	sample.Record.Keys, sample.Record.KeyNames, sample.Record.Sealed = map[string][]byte{
+		"a": {0},
+	}, []string{
+		"a",
+	}, []byte(
+		"age",
+	)
 	testenv.GoldenRecord(t, staged.ReportFormat(), sample)
-	testenv.GoldenRecord(t, staged.DownloadFormat(),
-		staged.Download{Machine: "tiger-x7k2p", URL: "https://example.com/copy", SHA256: "sum", Key: staged.Key("a").FileKey()})
+	testenv.GoldenRecord(
+		t,
+		staged.DownloadFormat(),
+		staged.Download{
+			Machine: "tiger-x7k2p",
+			URL:     "https://example.com/copy",
+			SHA256:  "sum",
+			Key:     staged.Key("a").FileKey(),
+		},
+	)
 }
 
 func TestKey_OpensOnlyItsOwnReport(t *testing.T) {

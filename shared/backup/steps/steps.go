@@ -39,9 +39,12 @@ const KeyEncryption = "encryption-key"
 
 // Volumes and their mount paths.
 const (
-	VolumeWork, WorkPath               = "scratch", "/scratch"
-	volumeSnapshots, SnapshotsPath     = "snapshots", "/snapshots"
-	volumeCredentials, credentialsPath = "credentials", "/credentials"
+	VolumeWork        = "scratch"
+	WorkPath          = "/scratch"
+	volumeSnapshots   = "snapshots"
+	SnapshotsPath     = "/snapshots"
+	volumeCredentials = "credentials"
+	credentialsPath   = "/credentials"
 
 	// ReportPath is the file that the kubelet copies into the container's termination message.
 	ReportPath = "/dev/termination-log"

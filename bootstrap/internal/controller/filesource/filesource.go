@@ -106,13 +106,21 @@ func Secret(
 func EncryptionConfig(
 	ctx context.Context, live client.Reader, cluster client.ObjectKey, spec bootstrapv1.ControllerEncryption,
 ) ([]byte, error) {
-	secret, key := &corev1.Secret{}, client.ObjectKey{Namespace: cluster.Namespace, Name: encryption.SecretName(cluster.Name)}
+	secret, key := &corev1.Secret{}, client.ObjectKey{
+		Namespace: cluster.Namespace,
+		Name:      encryption.SecretName(cluster.Name),
+	}
 	if err := live.Get(ctx, key, secret); client.IgnoreNotFound(err) != nil {
 		return nil, fmt.Errorf("getting Secret %s: %w", key.Name, err)
 	}
 	keys := encryption.KeysIn(secret.Data)
 	if lacking := keys.Lacking(spec.Keys); len(lacking) > 0 {
-		return nil, missing("spec.secretsEncryption.keys", "Secret %s has no key %q; restore the Secret", key.Name, lacking[0])
+		return nil, missing(
+			"spec.secretsEncryption.keys",
+			"Secret %s has no key %q; restore the Secret",
+			key.Name,
+			lacking[0],
+		)
 	}
 	return keys.Config(encryption.Setup(spec)), nil
 }

@@ -51,7 +51,11 @@ func (b Builder) Backup(backup Backup) *batchv1.Job {
 	pod.InitContainers, pod.Containers = slices.Clip(all[:len(all)-1]), all[len(all)-1:]
 	isolateClaims(pod)
 	b.placeBackup(pod, backup.K0sOnOneNode)
-	pod.Volumes = append(pod.Volumes, steps.SecretVolume(volumeCertificates, b.Names.EtcdServer()), steps.EmptyDir(steps.VolumeWork))
+	pod.Volumes = append(
+		pod.Volumes,
+		steps.SecretVolume(volumeCertificates, b.Names.EtcdServer()),
+		steps.EmptyDir(steps.VolumeWork),
+	)
 	pod.Volumes = append(pod.Volumes, steps.Volumes(backup.Settings.SnapshotLocation)...)
 	return b.job(desired.RoleBackup, b.Names.BackupJob(backup.ID), steps.BackupTimeout, pod)
 }
@@ -63,9 +67,11 @@ func (b Builder) backupSteps(backup Backup) []corev1.Container {
 		"--prefix="+backup.Prefix, "--dir="+backup.Dir, "--report="+steps.ReportPath)
 	snapshot = steps.WithAgeKeys(snapshot, backup.Settings.AgeSecretName())
 	verification := []corev1.Container{
-		b.shared().Etcdutl([]corev1.VolumeMount{steps.ReadOnlySnapshots(), {Name: steps.VolumeWork, MountPath: steps.WorkPath}},
-			steps.WorkPath+"/snapshot.db", "--data-dir="+steps.WorkPath+"/"+path.Base(etcd.DataDir)),
-		b.etcdServer(backup), b.prepareStep(backup),
+		b.shared().
+			Etcdutl([]corev1.VolumeMount{steps.ReadOnlySnapshots(), {Name: steps.VolumeWork, MountPath: steps.WorkPath}},
+				steps.WorkPath+"/snapshot.db", "--data-dir="+steps.WorkPath+"/"+path.Base(etcd.DataDir)),
+		b.etcdServer(backup),
+		b.prepareStep(backup),
 	}
 	for _, container := range desired.UserSidecars(b.K0s) {
 		verification = append(verification, asNativeSidecar(container))
@@ -83,8 +89,12 @@ func certificatesMount() corev1.VolumeMount {
 func (b Builder) dataStep(command, host string, args ...string) corev1.Container {
 	mounts := slices.Concat([]corev1.VolumeMount{certificatesMount()}, desired.KeyMounts(), steps.WorkMounts())
 	return b.shared().Step(command, mounts, append([]string{
-		"--endpoint=" + etcd.URL(host, etcd.ClientPort), "--certificates=" + etcd.CertificatesPath,
-		"--pki=" + desired.PKIPath, "--storage=" + desired.StorageIDPath, "--volume=" + steps.SnapshotsPath, "--work=" + steps.WorkPath,
+		"--endpoint=" + etcd.URL(host, etcd.ClientPort),
+		"--certificates=" + etcd.CertificatesPath,
+		"--pki=" + desired.PKIPath,
+		"--storage=" + desired.StorageIDPath,
+		"--volume=" + steps.SnapshotsPath,
+		"--work=" + steps.WorkPath,
 	}, args...)...)
 }
 
@@ -104,8 +114,14 @@ func (b Builder) verifyStep(backup Backup) corev1.Container {
 			api = int(port.ContainerPort)
 		}
 	}
-	container := b.dataStep(steps.ContainerVerify, "127.0.0.1",
-		append(steps.RetentionArgs(steps.Retention(backup.Settings)), "--prefix="+backup.Prefix, "--api-port="+strconv.Itoa(api))...)
+	container := b.dataStep(
+		steps.ContainerVerify,
+		"127.0.0.1",
+		append(
+			steps.RetentionArgs(steps.Retention(backup.Settings)),
+			"--prefix="+backup.Prefix,
+			"--api-port="+strconv.Itoa(api),
+		)...)
 	container.Resources = b.shared().VerifyResources(backup.size())
 	return container
 }
@@ -114,7 +130,10 @@ func (b Builder) etcdServer(backup Backup) corev1.Container {
 	container := desired.MainContainer(b.Etcd)
 	container.Args = etcd.WithoutDataCheck(container.Args)
 	container.SecurityContext = b.asEtcdUser()
-	container.VolumeMounts = []corev1.VolumeMount{{Name: steps.VolumeWork, MountPath: etcd.VolumePath}, certificatesMount()}
+	container.VolumeMounts = []corev1.VolumeMount{
+		{Name: steps.VolumeWork, MountPath: etcd.VolumePath},
+		certificatesMount(),
+	}
 	resources := serverResources(container, etcdMemory)
 	backup.size().AddDisk(&resources, backup.Settings.SnapshotLocation)
 	// A request of zero is for nodes that report no ephemeral storage.

@@ -75,7 +75,11 @@ func (b Builder) podMetadata() metav1.ObjectMeta {
 func (b Builder) shared() steps.Builder {
 	member := desired.MainContainer(b.Etcd)
 	return steps.Builder{
-		Image: b.Image, EtcdImage: member.Image, PullPolicy: member.ImagePullPolicy, Security: b.asEtcdUser(), Settings: b.Settings,
+		Image:      b.Image,
+		EtcdImage:  member.Image,
+		PullPolicy: member.ImagePullPolicy,
+		Security:   b.asEtcdUser(),
+		Settings:   b.Settings,
 	}
 }
 

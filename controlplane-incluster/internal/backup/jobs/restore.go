@@ -51,7 +51,10 @@ type Restore struct {
 func (b Builder) Restore(r Restore) *batchv1.Job {
 	pod, data := b.podLikeEtcd(desired.RoleRestore), corev1.VolumeMount{Name: volumeData, MountPath: etcd.VolumePath}
 	pod.ServiceAccountName = r.From.ServiceAccount
-	pod.Volumes = append(steps.Volumes(r.From.SnapshotLocation), steps.ClaimVolume(volumeData, b.Names.EtcdClaim(r.Ordinal)))
+	pod.Volumes = append(
+		steps.Volumes(r.From.SnapshotLocation),
+		steps.ClaimVolume(volumeData, b.Names.EtcdClaim(r.Ordinal)),
+	)
 	if r.History.Name() != "" {
 		b.addLatestCheck(pod, r)
 	}
@@ -71,14 +74,19 @@ func (b Builder) Restore(r Restore) *batchv1.Job {
 	}
 	member := b.Names.EtcdMember(r.Ordinal)
 	peer := etcd.URL(b.Names.EtcdMemberHost(member), etcd.PeerPort)
-	pod.InitContainers = append(pod.InitContainers, b.shared().Etcdutl([]corev1.VolumeMount{steps.ReadOnlySnapshots(), data},
-		file, "--data-dir="+stagingPath+"/"+path.Base(etcd.DataDir),
-		"--name="+member, "--initial-cluster="+member+"="+peer, "--initial-advertise-peer-urls="+peer,
-		// A unique token prevents abandoned members from joining the restored cluster.
-		fmt.Sprintf("--initial-cluster-token=%s-%s-%d", b.Names.Namespace, b.Names.Cluster, r.Now.UnixMilli()),
-		fmt.Sprintf("--bump-revision=%d", snapshots.RevisionBump(r.From.Snapshot, r.Now)), "--mark-compacted"))
-	pod.Containers = []corev1.Container{b.shared().Step(steps.ContainerInstall, mounts, "--staging="+stagingPath, "--to="+etcd.DataDir,
-		"--storage="+r.Storage, "--snapshot="+r.From.Snapshot, fmt.Sprintf("--quota=%d", r.Quota))}
+	pod.InitContainers = append(
+		pod.InitContainers,
+		b.shared().Etcdutl([]corev1.VolumeMount{steps.ReadOnlySnapshots(), data},
+			file, "--data-dir="+stagingPath+"/"+path.Base(etcd.DataDir),
+			"--name="+member, "--initial-cluster="+member+"="+peer, "--initial-advertise-peer-urls="+peer,
+			// A unique token prevents abandoned members from joining the restored cluster.
+			fmt.Sprintf("--initial-cluster-token=%s-%s-%d", b.Names.Namespace, b.Names.Cluster, r.Now.UnixMilli()),
+			fmt.Sprintf("--bump-revision=%d", snapshots.RevisionBump(r.From.Snapshot, r.Now)), "--mark-compacted"),
+	)
+	pod.Containers = []corev1.Container{
+		b.shared().Step(steps.ContainerInstall, mounts, "--staging="+stagingPath, "--to="+etcd.DataDir,
+			"--storage="+r.Storage, "--snapshot="+r.From.Snapshot, fmt.Sprintf("--quota=%d", r.Quota)),
+	}
 	if r.RevokeTokens {
 		pod.Containers[0].Args = append(pod.Containers[0].Args, "--revoke-tokens")
 	}
@@ -86,7 +94,9 @@ func (b Builder) Restore(r Restore) *batchv1.Job {
 	// The pod runs in place of etcd. With the priority of backups, it would wait for them on full nodes.
 	job.Spec.Template.Spec.PriorityClassName = cmp.Or(b.Settings.PriorityClassName, b.Etcd.Spec.PriorityClassName)
 	job.Spec.BackoffLimit = new(int32(2))
-	job.Spec.TTLSecondsAfterFinished = new(int32(steps.RetryDelay.Seconds())) // A failed Job is recreated after it expires.
+	job.Spec.TTLSecondsAfterFinished = new(
+		int32(steps.RetryDelay.Seconds()),
+	) // A failed Job is recreated after it expires.
 	return job
 }
 

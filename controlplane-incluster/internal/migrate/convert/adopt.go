@@ -36,7 +36,9 @@ type MachinesInput struct {
 func AdoptMachines(in MachinesInput) (changed []*unstructured.Unstructured, findings []Finding) {
 	c := conversionOf(in.ControlPlane)
 	replicas := cmp.Or(c.at("spec.replicas").text(), "1")
-	if current := c.at("status.upToDateReplicas").text(); current != replicas || strconv.Itoa(len(in.Machines)) != replicas {
+	if current := c.at("status.upToDateReplicas").
+		text(); current != replicas ||
+		strconv.Itoa(len(in.Machines)) != replicas {
 		c.block(c.at("spec.replicas"), "is %s, but there are %d Machines, of which %s are up to date; wait until scaling "+
 			"and rollouts have finished", replicas, len(in.Machines), cmp.Or(current, "0"))
 	}
@@ -73,7 +75,10 @@ func (in MachinesInput) adoptedSecret(original *unstructured.Unstructured) *unst
 
 func (in MachinesInput) checkMachine(machine *unstructured.Unstructured) []Finding {
 	c, name := conversionOf(machine), machine.GetName()
-	config := slices.IndexFunc(in.Configs, func(config *unstructured.Unstructured) bool { return config.GetName() == name })
+	config := slices.IndexFunc(
+		in.Configs,
+		func(config *unstructured.Unstructured) bool { return config.GetName() == name },
+	)
 	switch {
 	case machine.GetDeletionTimestamp() != nil:
 		c.block(c.tree, "is being deleted; wait until it has been replaced")

@@ -76,7 +76,8 @@ func (c *conversion) provisioner(spec tree) {
 func (c *conversion) controller(spec tree) {
 	c.install(spec)
 	args := spec.at("args")
-	if !c.partial && !slices.ContainsFunc(args.items(), func(flag tree) bool { return flagName(flag.text()) == workerFlag }) {
+	if !c.partial &&
+		!slices.ContainsFunc(args.items(), func(flag tree) bool { return flagName(flag.text()) == workerFlag }) {
 		args.add(workerFlag + "=false")
 	}
 	if enabled := spec.at("tunneling.enabled"); enabled.exists() && enabled.text() != "false" {

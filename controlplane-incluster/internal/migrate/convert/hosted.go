@@ -44,7 +44,10 @@ func (c *conversion) hosted(spec tree) {
 	c.requireSameNamespace(spec.at("remoteHostCluster.kubeconfigRef.namespace"), "copy the Secret to this namespace")
 	spec.removeAll("monitoring.prometheusImage", "monitoring.proxyImage")
 	if enabled := spec.at("monitoring.enabled"); enabled.text() == "true" {
-		c.warn(enabled, "metrics move from port 8090 to one authenticated port per component; update your scrape configuration")
+		c.warn(
+			enabled,
+			"metrics move from port 8090 to one authenticated port per component; update your scrape configuration",
+		)
 	}
 	for _, path := range strings.Fields("certificateRefs controlPlaneFlags manifests mounts patches storage.etcd.args topologySpreadConstraints") {
 		if spec.at(path).isEmpty() { // These lists must not be empty.
@@ -221,7 +224,8 @@ func (c *conversion) volumes(spec tree) {
 		name := volume.at("configMap.name").text()
 		return slices.ContainsFunc([]string{"-endpoint", "-ingress", "-ingress-konnectivity"}, func(suffix string) bool {
 			generated := "kmc-" + c.clusterName() + suffix
-			return name == generated || len(generated) > contract.NameLimit && strings.HasPrefix(name, generated[:truncatedLength])
+			return name == generated ||
+				len(generated) > contract.NameLimit && strings.HasPrefix(name, generated[:truncatedLength])
 		})
 	})
 	for _, volume := range append(spec.at("manifests").items(), spec.at("mounts").items()...) {

@@ -53,7 +53,11 @@ func (c *conversion) classPatch(selector, operation tree) {
 			pointer = pointerOf(rename.to) + strings.TrimPrefix(pointer, from)
 			operation.at("path").set(templatePointer + pointer)
 			if strings.Count(rename.to, ".") > strings.Count(rename.from, ".") {
-				c.warn(operation, "now patches %s; verify that the template contains its parent and has the matching type", rename.to)
+				c.warn(
+					operation,
+					"now patches %s; verify that the template contains its parent and has the matching type",
+					rename.to,
+				)
 			}
 		}
 	}
@@ -96,7 +100,11 @@ func (c *conversion) controllerArgsPatch(operation tree, pointer string) {
 			value.add(workerFlag + "=false")
 		}
 	case whole && !setsWorker:
-		c.block(operation, "replaces args, where %s now defaults to true; use a template that always sets the flag", workerFlag)
+		c.block(
+			operation,
+			"replaces args, where %s now defaults to true; use a template that always sets the flag",
+			workerFlag,
+		)
 	case !whole && setsWorker:
 		c.block(operation, "adds %s, which the converted template already sets; patch the complete list", workerFlag)
 	}

@@ -113,7 +113,8 @@ func (p *Plan) planWorkloads(c *Cluster, source Object) bool {
 	// Upstream does not delete the Service of a previous type.
 	kind := cmp.Or(Text(source, "spec", "service", "type"), string(corev1.ServiceTypeClusterIP))
 	for _, service := range children.Of(Service) {
-		if Text(service, "spec", "type") == kind && desired.PortNamed(As[corev1.Service](service), desired.PortAPI).Port != 0 {
+		if Text(service, "spec", "type") == kind &&
+			desired.PortNamed(As[corev1.Service](service), desired.PortAPI).Port != 0 {
 			h.Service = service
 		}
 	}

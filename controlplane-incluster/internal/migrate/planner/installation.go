@@ -50,7 +50,11 @@ func WebhookServices(objects Objects) Objects {
 	for _, crd := range upstreamCRDs(objects) {
 		ref, _, _ := unstructured.NestedMap(crd.Object, "spec", "conversion", "webhook", "clientConfig", "service")
 		fields := &unstructured.Unstructured{Object: ref}
-		if service := Service.New(Text(fields, "namespace"), Text(fields, "name")); ref != nil && services.Like(service) == nil {
+		if service := Service.New(
+			Text(fields, "namespace"),
+			Text(fields, "name"),
+		); ref != nil &&
+			services.Like(service) == nil {
 			services = append(services, service)
 		}
 	}

@@ -122,7 +122,13 @@ func TestConvert_DescribesCurrentObjects(t *testing.T) {
 	assert.Equal(t, []snapshots.Sample{
 		{Provider: "kms", Name: "vault"},
 		{Resource: "configmaps", Provider: "identity"},
-		{Resource: "secrets", Provider: "aescbc", Name: "current", Path: "/registry/secrets/a/small", Ciphertext: []byte("a:b")},
+		{
+			Resource:   "secrets",
+			Provider:   "aescbc",
+			Name:       "current",
+			Path:       "/registry/secrets/a/small",
+			Ciphertext: []byte("a:b"),
+		},
 	}, record.Import.Samples)
 }
 

@@ -59,7 +59,12 @@ type scan struct {
 }
 
 func (a *archive) edit(tx *bbolt.Tx, etcdImage string) error {
-	if version := string(tx.Bucket([]byte("meta")).Get([]byte("storageVersion"))); etcd.MinorsAhead(":"+version, etcdImage) < 0 {
+	if version := string(
+		tx.Bucket([]byte("meta")).Get([]byte("storageVersion")),
+	); etcd.MinorsAhead(
+		":"+version,
+		etcdImage,
+	) < 0 {
 		return fmt.Errorf("%s cannot read data of etcd %.20s; set spec.storage.etcd.image to that minor version",
 			etcdImage, version)
 	}

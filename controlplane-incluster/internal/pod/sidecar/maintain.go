@@ -174,7 +174,12 @@ func (m *Maintainer) Check(ctx context.Context) error {
 		return err
 	}
 	m.usage.Store(maintenance.UsageOf(status))
-	m.report.Store(&etcd.Report{Alarm: maintenance.AlarmOf(status), FullPercent: maintenance.UsageOf(status).FullPercent(m.Report().FullPercent)})
+	m.report.Store(
+		&etcd.Report{
+			Alarm:       maintenance.AlarmOf(status),
+			FullPercent: maintenance.UsageOf(status).FullPercent(m.Report().FullPercent),
+		},
+	)
 	return nil
 }
 

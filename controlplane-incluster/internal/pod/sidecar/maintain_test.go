@@ -139,7 +139,8 @@ func TestMaintainCommand_ServesReport(t *testing.T) {
 		report := reported(t, "http://"+address)
 		known := len(report.Members) == 1 && report.Members[0].Leader && report.Members[0].Name == "m" &&
 			report.Usage.Quota == 16<<20
-		return known && (report.Alarm == etcddb.AlarmNoSpace || report.FullPercent > 0) // Defragmentation may clear the alarm.
+		return known &&
+			(report.Alarm == etcddb.AlarmNoSpace || report.FullPercent > 0) // Defragmentation may clear the alarm.
 	}, 30*time.Second, 50*time.Millisecond)
 }
 

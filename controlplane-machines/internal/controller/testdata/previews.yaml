@@ -10,7 +10,6 @@ Settings:
     - rollout: {after: "2020-01-01T00:00:00Z"}
     - rollout: {before: {certificatesExpiryDays: 30}}
     - backup: {bucket: {url: "s3://a", secretName: a}, serviceAccount: a, schedule: "@daily", keep: 1, keepDays: 1, checkIntervalSeconds: 60}
-    - backup: {bucket: null, claimName: a}
     - backup: null
     - jobs:
         etcdImage: mirror/etcd
@@ -35,6 +34,8 @@ Settings:
     - k0sConfigSpec: {k0s: {spec: {telemetry: {enabled: false}}}}
   - patches: # Rejected
     - version: v1.35.7
+    - backup: {claimName: a}
+    - restoreFrom: {bucket: {url: "s3://a", secretName: a}, snapshot: a.db, certificates: Generate, newerSnapshots: Ignore}
     - k0sConfigSpec: {tunneling: {a: b}}
     - k0sConfigSpec: {ignition: {a: b}}
     - k0sConfigSpec: {customUserDataRef: {a: b}}

@@ -816,6 +816,12 @@ spec:
         command:
         - /manager
         - snapshot
+        env:
+        - name: ENCRYPTION_KEY
+          valueFrom:
+            secretKeyRef:
+              key: encryption-key
+              name: backups
         image: registry.example.org/manager:v0.1.0
         name: snapshot
         resources:
@@ -1321,7 +1327,7 @@ metadata:
   labels:
     cluster.x-k8s.io/cluster-name: tiger
     k0smotron.io/role: restore
-  name: tiger-restore-2ee1c09821
+  name: tiger-restore-62a96ca7ff
   namespace: zoo
 spec:
   activeDeadlineSeconds: 3600

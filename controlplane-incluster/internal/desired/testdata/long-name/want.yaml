@@ -1291,7 +1291,7 @@ metadata:
     cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
     k0smotron.io/role: restore
     team: cats
-  name: a-name-that-has-exactly-six-aa640d6aa1-restore-64ecafb7a9
+  name: a-name-that-has-exactly-six-aa640d6aa1-restore-4e8119f331
   namespace: zoo
 spec:
   activeDeadlineSeconds: 3600
