@@ -189,6 +189,12 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              undoSnapshot:
+                description: undoSnapshot is the backup that was taken before a rollback.
+                  Restoring it undoes the rollback.
+                maxLength: 1024
+                minLength: 1
+                type: string
             type: object
         required:
         - spec
