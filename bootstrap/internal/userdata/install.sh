@@ -72,10 +72,10 @@ stop_services() {
 }
 
 # remove_files removes the generated files, and the other files in /etc/k0s, where control plane providers store scripts
-# and keys. Files elsewhere may have replaced files that the host needs.
+# and keys. Files elsewhere may have replaced files that the host needs. $1 is a pattern for files to retain.
 remove_files() {
   entries | sed -n 's,^[0-9]* generated [^/]*,,p; s,^[0-9]* write [^/]*/etc/k0s/,/etc/k0s/,p' |
-    while IFS= read -r name; do rm -f "$root$name"; done
+    grep -Ev "${1:-^$}" | while IFS= read -r name; do rm -f "$root$name"; done
   rm -f "$root/etc/systemd/system/k0smotron-etcd.service"
 }
 
@@ -98,12 +98,12 @@ remove_previous() {
 # reset_k0s deletes the keys and the datastore first: k0s may be missing or fail, and it unmounts a separate etcd disk
 # without erasing it. Only k0s may delete the entire data directory, in which the volumes of pods are mounted.
 reset_k0s() {
+  kubelet=$(grep '^--kubelet-root-dir=' "$here/k0s-arguments") || :
+  runtime=$(grep '^--cri-socket=' "$here/k0s-arguments") || :
   for name in pki etcd/member etcd/restoring restoring db kubelet.conf kubelet/pki; do
     rm -rf "$root${data_dir:?}/$name" || status=1
   done
-  [ -e "$state/bootstrap/install" ] && [ -e "$here/parameters" ] || return 0
-  kubelet=$(grep '^--kubelet-root-dir=' "$here/k0s-arguments") || :
-  runtime=$(grep '^--cri-socket=' "$here/k0s-arguments") || :
+  [ -z "$kubelet" ] || rm -rf "$root${kubelet#*=}/pki" || status=1
   "$root$(sed -n 's/^binary=//p' "$here/parameters")" reset --data-dir="$data_dir" ${kubelet:+"$kubelet"} \
     ${runtime:+"$runtime"} 2>&1 || status=1
 }
@@ -111,25 +111,42 @@ reset_k0s() {
 # reset_host spares an installation that the latest Machine did not create. If $1 is "force", it also deletes that of an
 # earlier Machine.
 reset_host() {
+  if [ -s "$here/manifest" ]; then
+    read -r id data_dir <"$here/manifest"
+    # Another Machine was deleted during or after its upload, before the installer could reject the host.
+    [ ! -d "$here/staging" ] || grep -qs "^$id " "$here/staging/manifest" || (require_unused_host) >/dev/null 2>&1 || :
+  fi
   rm -rf "$here/staging" "$here/pending"
   [ -s "$here/manifest" ] || return 0
+  # The caller is unknown. If it is the earlier Machine, its cleanup must not appear to succeed.
   if [ -e "$here/rejected" ] && [ "$1" != force ]; then
     report "retaining the k0s installation of an earlier Machine; 'sh $0 reset force' deletes it and its data"
-    return
+    return 1
   fi
-  read -r id data_dir <"$here/manifest"
   # A regular stop would wait for the user's command.
   systemctl kill --signal=KILL "$unit" 2>/dev/null || :
   systemctl disable --now "$unit" 2>/dev/null || :
   stop_services
-  status=0
-  reset_k0s
-  remove_files
-  remove_progress
-  rm -f "$here/manifest"
+  status=0 retained=''
+  # Until k0s is installed, any k0s data is from a disk that a command has mounted.
+  if [ -e "$state/bootstrap/install" ]; then
+    reset_k0s
+  elif [ -e "$root$data_dir/pki/admin.conf" ]; then
+    retained=^$data_dir/
+  else
+    rm -rf "$root$data_dir/pki" || status=1
+  fi
+  if [ "$status" -eq 0 ]; then
+    remove_progress
+    remove_files "$retained"
+    rm -f "$here/manifest"
+  else
+    remove_files '^/etc/k0smotron/(parameters|k0s-arguments)$'
+    rm -f "$sentinel"
+    report "the reset is incomplete; reboot, then run 'sh $0 reset${1:+ $1}'"
+  fi
   sync
   systemctl daemon-reload || :
-  [ "$status" -eq 0 ] || report "the reset is incomplete; reboot, then run 'k0s reset --data-dir=$data_dir'"
   return "$status"
 }
 

@@ -14,18 +14,16 @@ import (
 
 const (
 	etcdData = "/var/lib/k0s/etcd/member/snap/db"
+	caKey    = "/var/lib/k0s/pki/ca.key"
+	k0sPath  = "/usr/local/bin/k0s"
 	etcdUnit = "/etc/systemd/system/k0smotron-etcd.service"
 )
 
 func TestInstaller_Reset(t *testing.T) {
 	t.Parallel()
-	for name, test := range map[string]struct {
-		k0s, output string
-		status      int
-	}{
+	for name, test := range map[string]struct{ k0s, output string }{
 		"BeforeDownload": {},
 		"Joined":         {k0s: `echo "k0s $*"`, output: "k0s reset --data-dir=/var/lib/k0s\n"},
-		"K0sFails":       {k0s: "exit 3", output: "the reset is incomplete", status: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -39,12 +37,12 @@ func TestInstaller_Reset(t *testing.T) {
 			if test.k0s != "" {
 				h.join()
 				h.write(etcdData, "")
-				h.write("/usr/local/bin/k0s", "#!/bin/sh\n"+test.k0s)
+				h.write(k0sPath, "#!/bin/sh\n"+test.k0s)
 			}
 			h.upload(data)
 
 			status, output := h.run(installer, "reset")
-			assert.Equal(t, test.status, status, output)
+			assert.Zero(t, status, output)
 			assert.Contains(t, output, test.output)
 			for _, file := range removed.Files {
 				assert.NoFileExists(t, h.root+file.Path)
@@ -66,30 +64,96 @@ func TestInstaller_Reset(t *testing.T) {
 	}
 }
 
-func TestInstaller_ResetSparesOtherInstallations(t *testing.T) {
+func TestInstaller_RetriesFailedReset(t *testing.T) {
 	t.Parallel()
-	for _, earlierMachine := range []bool{false, true} {
-		h := newHost(t)
-		if earlierMachine {
-			h.provision(build(t, "controller-joining"))
+	const kubeletKey, encryptionKey = "/srv/kubelet/pki/key", "/etc/k0s/encryption.yaml"
+	h := newHost(t)
+	data := withFiles(build(t, "controller-first"), bootstrapdata.File{Path: encryptionKey, Permissions: "0600"})
+	h.provision(data)
+	h.join()
+	h.write(etcdData, "")
+	h.write(kubeletKey, "")
+	h.write("/etc/k0smotron/k0s-arguments", "--kubelet-root-dir=/srv/kubelet\n")
+	h.write(k0sPath, "#!/bin/sh\nexit 3")
+	for range 2 {
+		status, output := h.run(installer, "reset")
+		assert.Equal(t, 1, status)
+		assert.Contains(t, output, "the reset is incomplete")
+		for _, path := range []string{etcdData, caKey, kubeletKey, encryptionKey, sentinel} {
+			assert.NoFileExists(t, h.root+path)
 		}
-		h.write(etcdData, "")
-		h.upload(build(t, "controller-first"))
-		status, _ := h.run(installer)
-		require.Equal(t, 1, status)
-		for range 2 {
-			status, output := h.run(installer, "reset")
-			require.Zero(t, status, output)
-		}
-		assert.NoDirExists(t, h.root+"/etc/k0smotron/staging", "it contains the keys of the rejected Machine")
-		assert.FileExists(t, h.root+etcdData)
-		assert.NotContains(t, h.read("/calls"), "disable")
+	}
 
-		if h.run(installer, "reset", "force"); earlierMachine {
-			assert.NoFileExists(t, h.root+etcdData)
-		} else {
-			assert.FileExists(t, h.root+etcdData)
+	h.write(k0sPath, "#!/bin/sh\necho \"$*\"")
+	status, output := h.run(installer, "reset")
+	assert.Zero(t, status)
+	assert.Equal(t, "reset --data-dir=/var/lib/k0s --kubelet-root-dir=/srv/kubelet\n", output)
+	for _, file := range data.Files {
+		assert.NoFileExists(t, h.root+file.Path)
+	}
+}
+
+func TestInstaller_ResetSparesMountedDisks(t *testing.T) {
+	t.Parallel()
+	for _, files := range [][]string{{etcdData}, {etcdData, caKey, "/var/lib/k0s/pki/admin.conf"}} {
+		h := newHost(t)
+		h.provision(build(t, "controller-first"))
+		for _, path := range files {
+			h.write(path, "earlier")
 		}
+		status, output := h.run(installer, "reset")
+		require.Zero(t, status, output)
+		for _, path := range files {
+			assert.Equal(t, "earlier", h.read(path))
+		}
+	}
+}
+
+func TestInstaller_ResetSparesManualInstallation(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	h.write(etcdData, "")
+	h.upload(build(t, "controller-first"))
+	status, _ := h.run(installer)
+	require.Equal(t, 1, status)
+	for _, option := range []string{"", "force"} {
+		status, output := h.run(installer, "reset", option)
+		require.Zero(t, status, output)
+		assert.NoDirExists(t, h.root+"/etc/k0smotron/staging")
+	}
+	assert.FileExists(t, h.root+etcdData)
+	assert.NotContains(t, h.read("/calls"), "disable")
+}
+
+func TestInstaller_ResetSparesEarlierMachine(t *testing.T) {
+	t.Parallel()
+	for name, afterUpload := range map[string]func(host){
+		"Rejected":      func(h host) { h.run(installer) },
+		"NeverStarted":  func(host) {},
+		"PartialUpload": func(h host) { h.remove("/etc/k0smotron/staging/manifest") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			h := newHost(t)
+			h.provision(build(t, "controller-joining"))
+			h.join()
+			h.write(etcdData, "")
+			h.write(k0sPath, "#!/bin/sh\n")
+			h.upload(build(t, "controller-first"))
+			afterUpload(h)
+			for range 2 {
+				status, output := h.run(installer, "reset")
+				assert.Equal(t, 1, status)
+				assert.Contains(t, output, "reset force")
+			}
+			assert.NoDirExists(t, h.root+"/etc/k0smotron/staging", "it contains the keys of the rejected Machine")
+			assert.FileExists(t, h.root+etcdData)
+			assert.NotContains(t, h.read("/calls"), "disable")
+
+			status, output := h.run(installer, "reset", "force")
+			assert.Zero(t, status, output)
+			assert.NoFileExists(t, h.root+etcdData)
+		})
 	}
 }
 
