@@ -39,6 +39,8 @@ type PairSources struct {
 	InUse bool
 	// MustRestore forbids generating the pair, because existing data depends on it.
 	MustRestore bool
+	// FromSnapshot is true if Restored is from spec.restoreFrom. The pair on a retained volume may be outdated.
+	FromSnapshot bool
 	// Now is the time at which the pair must be valid.
 	Now time.Time
 }
@@ -71,6 +73,10 @@ func ChoosePair(purpose pki.Purpose, in PairSources) PairChoice {
 		return keepSpare("the Secret is empty; add tls.crt and tls.key, or delete it so that the controller recreates it")
 	case in.Stored.IsZero():
 		return PairChoice{Use: in.Spare, Generate: in.Spare.IsZero()}
+	case in.differsFromSnapshot():
+		return keepSpare("the key differs from that in the snapshot, which existing nodes and tokens depend on. Stop any " +
+			"tool that updates the Secret, save a copy of the Secret, then delete it so that the controller restores the key. " +
+			"To use other keys, create the cluster with spec.restoreFrom.certificates: Generate")
 	case replaced && in.Spare.IsZero():
 		return keepSpare("the key has changed since the cluster was initialized. Stop the tool that updates the Secret " +
 			"(such as cert-manager), and restore the Secret from a backup")
@@ -87,6 +93,12 @@ func ChoosePair(purpose pki.Purpose, in PairSources) PairChoice {
 		return PairChoice{Use: in.Spare, Err: err}
 	}
 	return PairChoice{Use: in.Stored}
+}
+
+// differsFromSnapshot reports whether an existing Secret would replace the key of a cluster that is being restored.
+func (in PairSources) differsFromSnapshot() bool {
+	return in.MustRestore && in.FromSnapshot && !in.Restored.IsZero() &&
+		in.Stored.Fingerprint() != in.Restored.Fingerprint()
 }
 
 // IsLastCopy reports whether the Secret contains the only copy of the cluster's key, so that it must keep its finalizer.

@@ -56,6 +56,7 @@ func planPair(s *state.State, p *plan.Plan, issuer pki.Issuer, purpose pki.Purpo
 		Stored:       s.StoredPair(purpose),
 		Spare:        s.K0s.Revision.Pair(purpose),
 		Recorded:     s.Identity.Keys[purpose],
+		FromSnapshot: s.ControlPlane.Spec.RestoreFrom.Snapshot != "",
 		Now:          s.Now,
 	}
 	// Only the control plane itself trusts the etcd CA, so that CA can be new.

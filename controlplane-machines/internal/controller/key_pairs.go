@@ -69,6 +69,7 @@ func (o *observation) choosePair(purpose pki.Purpose, secret *corev1.Secret) ide
 	}
 	// The snapshot of a new cluster contains all pairs except the etcd CA.
 	if from := o.ControlPlane.Spec.RestoreFrom; from.Snapshot != "" && from.Certificates != "Generate" && !sources.InUse {
+		sources.FromSnapshot = true
 		sources.MustRestore, sources.Restored = purpose != pki.EtcdCA, o.restores.Report.Record.Pairs[purpose]
 	}
 	return identity.ChoosePair(purpose, sources)
