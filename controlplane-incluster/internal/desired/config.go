@@ -165,7 +165,9 @@ func CheckNetworkChange(before, after map[string]any) error {
 // k0s configurations override earlier ones.
 func NetworkSettings(configs ...map[string]any) map[string]string {
 	settings := map[string]string{}
-	mutable := []immutableField{{"calico.mode", "vxlan"}, {"kubeProxy.disabled", "false"}}
+	mutable := []immutableField{
+		{"calico.mode", "vxlan"}, {"kubeProxy.disabled", "false"}, {"nodeLocalLoadBalancing.enabled", "false"},
+	}
 	for _, field := range append(immutableNetwork(), mutable...) {
 		for _, config := range configs {
 			field.fallback = networkValue(config, field)

@@ -5,6 +5,7 @@
 package importing
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,6 +24,7 @@ func Check(source snapshots.Import, k0s desired.K0s, config k0sconfig.Config, co
 	problems := slices.Concat(
 		versionProblems(source, k0s.Release.Version),
 		networkProblems(source, config),
+		issuerProblems(source, config),
 		encryptionProblems(source.Samples, k0s, config, contents),
 	)
 	if !slices.Contains(desired.DisabledComponents(k0s.Settings), "helm") {
@@ -49,15 +51,33 @@ func networkProblems(source snapshots.Import, config k0sconfig.Config) []string 
 	network := desired.NetworkSettings(config.NodeLocal, config.ClusterWide)
 	for _, key := range slices.Sorted(maps.Keys(network)) {
 		if was, known := source.Network[key]; known && was != network[key] {
-			field := "spec.clusterNetwork of the Cluster"
-			if slices.Contains([]string{"provider", "calico.mode", "kubeProxy.disabled"}, key) {
-				field = "spec.k0sConfig"
-			}
 			problems = append(problems,
-				fmt.Sprintf("network.%s is %q, but the source used %.100q (correct %s)", key, network[key], was, field))
+				fmt.Sprintf("network.%s is %q, but the source used %.100q (%s)", key, network[key], was, networkFix(key)))
 		}
 	}
 	return problems
+}
+
+func networkFix(key string) string {
+	switch key {
+	case "nodeLocalLoadBalancing.enabled":
+		return "delete this Cluster, disable the setting in the source, restart its workers, and import a new archive"
+	case "provider", "calico.mode", "kubeProxy.disabled":
+		return "correct spec.k0sConfig"
+	}
+	return "correct spec.clusterNetwork of the Cluster"
+}
+
+// issuerProblems reports an issuer that would invalidate the existing ServiceAccount tokens.
+func issuerProblems(source snapshots.Import, config k0sconfig.Config) []string {
+	const flag, k0sDefault = "service-account-issuer", "https://kubernetes.default.svc"
+	issuer, was := cmp.Or(k0sconfig.Flags(config.NodeLocal, "api")[flag], k0sDefault), cmp.Or(source.Issuer, k0sDefault)
+	if issuer == was {
+		return nil
+	}
+	return []string{
+		fmt.Sprintf("api.extraArgs.%s is %q, but the source used %.200q (correct spec.k0sConfig)", flag, issuer, was),
+	}
 }
 
 func chartProblems(source snapshots.Import, config k0sconfig.Config) []string {
@@ -71,8 +91,7 @@ func chartProblems(source snapshots.Import, config k0sconfig.Config) []string {
 	if len(missing) == 0 {
 		return nil
 	}
-	return []string{
-		fmt.Sprintf("k0s would uninstall the Helm charts %.100q (copy extensions.helm to spec.k0sConfig, or add "+
-			"--disable-components=helm to spec.controlPlaneFlags)", missing),
-	}
+	return []string{fmt.Sprintf("k0s would uninstall the Helm charts %.100q (on v1.36 or later, copy "+
+		"extensions.helm to spec.k0sConfig; or add --disable-components=helm to spec.controlPlaneFlags and keep it there)",
+		missing)}
 }

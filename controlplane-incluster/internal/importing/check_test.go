@@ -17,8 +17,10 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 const withKeys = `
@@ -48,6 +50,23 @@ func TestCheck_BlocksIncompatibleSettings(t *testing.T) {
 	expect(t, "", "", snapshots.Import{Minor: 37}, "the source ran v1.37")
 	for key := range desired.NetworkSettings() {
 		expect(t, "", "", snapshots.Import{Minor: 36, Network: map[string]string{key: "other"}}, "network."+key)
+	}
+}
+
+func TestCheck_ComparesIssuer(t *testing.T) {
+	t.Parallel()
+	const custom = "k0sConfig: {spec: {api: {extraArgs: {service-account-issuer: custom}}}}"
+	expect(t, custom, "", snapshots.Import{Minor: 36, Issuer: "custom"}, "")
+	expect(t, "", "", snapshots.Import{Minor: 36, Issuer: "https://kubernetes.default.svc"}, "")
+	expect(t, "", "", snapshots.Import{Minor: 36, Issuer: "custom"}, `the source used "custom"`)
+	expect(t, custom, "", snapshots.Import{Minor: 36}, `service-account-issuer is "custom"`)
+}
+
+func TestCheck_RequiresEntryForOtherResources(t *testing.T) {
+	t.Parallel()
+	source := snapshots.Import{Minor: 36, Samples: []snapshots.Sample{{Provider: "kms", Name: "vault"}}}
+	for resources, problem := range map[string]string{"secrets, configmaps": "for other resources", "secrets, pods": ""} {
+		expect(t, withKeys, "resources: [{resources: ["+resources+"], providers: [{kms: {name: vault}}]}]", source, problem)
 	}
 }
 
@@ -107,5 +126,29 @@ func TestCheck_RequiresProvidersWithoutKeys(t *testing.T) {
 		"{":                                    "not a valid EncryptionConfiguration",
 	} {
 		expect(t, withKeys, "resources: [{resources: [secrets], providers: ["+providers+"]}]", source, problem)
+	}
+}
+
+func TestImport_RejectsSecretsWithOtherKeys(t *testing.T) {
+	t.Parallel()
+	const from = "restoreFrom: {claimName: import, snapshot: backup.tar.gz, certificates: %s}"
+	for _, purpose := range []pki.Purpose{pki.KubernetesCA, pki.FrontProxyCA, pki.ServiceAccount} {
+		s := states.New(t, "")
+		s.Advance()
+		s.K0s = state.K0s{}
+		pair, err := s.Issuer().Pair(purpose)
+		require.NoError(t, err)
+		s.Backup.Record = &snapshots.Record{Prefix: "/registry", Pairs: map[pki.Purpose]pki.Pair{purpose: pair}}
+
+		s.SetSpec(fmt.Sprintf(from, "Generate"))
+		s.Decide().Expect(states.True(controlplanev1.CertificatesAvailableCondition))
+		s.SetSpec(fmt.Sprintf(from, "Restore"))
+		s.Advance().Expect(states.False(controlplanev1.CertificatesAvailableCondition, "differs from that in the snapshot"))
+		require.Nil(t, s.K0s.Deployment)
+
+		s.PairSecrets[purpose] = nil
+		s.Advance()
+		s.Advance().Expect(states.True(controlplanev1.CertificatesAvailableCondition))
+		assert.Equal(t, pair.Fingerprint(), s.K0s.Revision.Pair(purpose).Fingerprint())
 	}
 }

@@ -64,7 +64,8 @@ func (c encryptionConfig) reads(sample snapshots.Sample) bool {
 	var providers []map[string]provider
 	for _, entry := range c.Resources {
 		if slices.ContainsFunc(entry.Resources, func(name string) bool {
-			return sample.Resource == "" || name == sample.Resource || name == "*." || name == "*.*"
+			other := name != "secrets" && name != "configmaps"
+			return sample.Resource == "" && other || name == sample.Resource || name == "*." || name == "*.*"
 		}) {
 			providers = append(providers, entry.Providers...)
 		}

@@ -94,7 +94,9 @@ func (u *importer) upload(t *testing.T, _ framework.Cluster) {
 	archive, err := images.Build(lab.Paths, tools)
 	require.NoError(t, err)
 	require.NoError(t, images.Import(t.Context(), lab.Paths, archive))
-	u.run(t, strings.ReplaceAll(u.commands(t, importGuide, "Upload the archive"), "busybox:1.37", tools.Name))
+	u.follow(t, importGuide, "Describe the cluster")
+	u.run(t, strings.ReplaceAll(u.commands(t, importGuide, "Prepare the import"), "busybox:1.37", tools.Name))
+	u.follow(t, importGuide, "Upload the archive")
 }
 
 func (u *importer) create(t *testing.T, changes ...framework.Change) {
@@ -118,7 +120,12 @@ func (u *importer) incompatible(t *testing.T, cluster framework.Cluster) {
 		Type:   "ConfigurationApplied",
 		Status: "False",
 	}
+	u.run(t, "cd "+u.controller.dataDir()+"/pki/etcd; kubectl create secret tls imported-ca --cert=ca.crt --key=ca.key")
 	u.create(t, framework.Patch("Cluster", `{spec: {clusterNetwork: {services: {cidrBlocks: [10.128.0.0/16]}}}}`))
+	otherCA := blocked
+	otherCA.Type = "CertificatesAvailable"
+	cluster.WaitForMessage(t, otherCA, "differs from that in the snapshot", timeout)
+	u.run(t, "kubectl delete secret imported-ca")
 	for _, text := range []string{`the source used "10.96.0.0/12"`, "aescbc:one", `Helm charts ["kept"]`} {
 		cluster.WaitForMessage(t, blocked, text, timeout)
 	}

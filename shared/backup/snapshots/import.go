@@ -15,6 +15,8 @@ type Import struct {
 	Minor int `json:"minor"`
 	// Network contains settings by their path below spec.network.
 	Network map[string]string `json:"network"`
+	// Issuer is the API server's service-account-issuer, or empty for the default.
+	Issuer string `json:"issuer,omitempty"`
 	// Charts are the names of the Helm charts in the k0s configuration.
 	Charts []string `json:"charts,omitempty"`
 	// Samples has an entry for each way in which objects are encrypted.

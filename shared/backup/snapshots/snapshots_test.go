@@ -66,7 +66,8 @@ func TestFormats(t *testing.T) {
 		Storage: "uid",
 		Prefix:  "/tiger",
 		Import: &snapshots.Import{
-			Minor: 36, Network: map[string]string{"provider": "calico"}, Charts: []string{"a"},
+			Issuer: "https://issuer.example.org",
+			Minor:  36, Network: map[string]string{"provider": "calico"}, Charts: []string{"a"},
 			Samples: []snapshots.Sample{{Resource: "secrets", Provider: "aescbc", Name: "a", Path: "/a", Ciphertext: []byte{1}}},
 		},
 		Pairs: map[pki.Purpose]pki.Pair{pki.KubernetesCA: {Cert: []byte("a"), Key: []byte("b")}},

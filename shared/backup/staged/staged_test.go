@@ -27,7 +27,8 @@ func TestFormats(t *testing.T) {
 	t.Parallel()
 	sample := report()
 	sample.Record.Import = &snapshots.Import{
-		Minor: 36, Network: map[string]string{"provider": "calico"}, Charts: []string{"a"},
+		Issuer: "https://issuer.example.org",
+		Minor:  36, Network: map[string]string{"provider": "calico"}, Charts: []string{"a"},
 		Samples: []snapshots.Sample{{Resource: "secrets", Provider: "aescbc", Name: "a", Path: "/a", Ciphertext: []byte{1}}},
 	}
 	sample.Record.Keys, sample.Record.KeyNames, sample.Record.Sealed = map[string][]byte{

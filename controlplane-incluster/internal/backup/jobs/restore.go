@@ -70,7 +70,7 @@ func (b Builder) Restore(r Restore) *batchv1.Job {
 		file = stagingPath + "/imported.db"
 		pod.InitContainers = append(pod.InitContainers,
 			b.shared().Step(steps.ContainerImport, []corev1.VolumeMount{steps.ReadOnlySnapshots(), data},
-				"--archive="+archive, "--to="+file, "--etcd-image="+b.shared().EtcdImage))
+				"--archive="+archive, "--to="+file, "--etcd-image="+b.shared().EtcdImage, fmt.Sprintf("--quota=%d", r.Quota)))
 	}
 	member := b.Names.EtcdMember(r.Ordinal)
 	peer := etcd.URL(b.Names.EtcdMemberHost(member), etcd.PeerPort)

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/k0smotron/k0smotron/shared/backup/prepare"
+	"github.com/k0smotron/k0smotron/shared/limits"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -31,12 +32,14 @@ func Command(flags *pflag.FlagSet) func(context.Context) error {
 	from := flags.String("archive", "", "Archive from `k0s backup`.")
 	to := flags.String("to", "", "Snapshot file to create.")
 	image := flags.String("etcd-image", "", "Image of the etcd that will serve the snapshot.")
-	return func(context.Context) error { return Convert(*from, *to, *image) }
+	quota := flags.Int64("quota", 0, "Quota of that etcd, in bytes.")
+	return func(context.Context) error { return Convert(*from, *to, *image, *quota) }
 }
 
-// Convert writes the snapshot in the archive from to the file to. After an error, that file is unusable.
-func Convert(from, to, etcdImage string) error {
-	a := &archive{snapshot: to, pairs: map[pki.Purpose]pki.Pair{}}
+// Convert writes the snapshot in the archive from to the file to, unless it exceeds quota bytes. After an error, that
+// file is unusable.
+func Convert(from, to, etcdImage string, quota int64) error {
+	a := &archive{snapshot: to, quota: quota, pairs: map[pki.Purpose]pki.Pair{}}
 	if err := a.extract(from); err != nil {
 		return fmt.Errorf("reading the k0s backup archive: %w", err)
 	}
@@ -49,6 +52,7 @@ func Convert(from, to, etcdImage string) error {
 // archive contains the extracted files. No path from the archive is ever used for writing.
 type archive struct {
 	snapshot    string
+	quota       int64
 	hasSnapshot bool
 	pairs       map[pki.Purpose]pki.Pair
 	config      map[string]any
@@ -80,8 +84,7 @@ func (a *archive) extract(name string) error {
 
 func (a *archive) add(name string, size int64, content io.Reader) error {
 	if name == "etcd-snapshot.db" {
-		a.hasSnapshot = true
-		return save(a.snapshot, content)
+		return a.addSnapshot(size, content)
 	}
 	if size > maxFileSize {
 		return nil
@@ -98,10 +101,27 @@ func (a *archive) add(name string, size int64, content io.Reader) error {
 		a.pairs[purpose] = pair
 	}
 	// The configuration file keeps its name, and is the only other file at the top level.
-	if config := (map[string]any{}); !strings.Contains(name, "/") && yaml.Unmarshal(text, &config) == nil {
-		a.config = map[string]any{"spec": config["spec"]}
+	var config map[string]any
+	if strings.Contains(name, "/") || limits.CheckYAML(text) != nil || yaml.Unmarshal(text, &config) != nil {
+		return err
 	}
+	if a.config != nil {
+		return fmt.Errorf("%.100q is a second configuration file; keep only one at the top level", name)
+	}
+	a.config = map[string]any{"spec": config["spec"]}
 	return err
+}
+
+func (a *archive) addSnapshot(size int64, content io.Reader) error {
+	if a.hasSnapshot {
+		return errors.New("it has a second etcd-snapshot.db; run k0s backup again")
+	}
+	if size > a.quota {
+		return fmt.Errorf("its snapshot has %d MiB, but the etcd quota is %d MiB; increase "+
+			"spec.storage.etcd.persistence.size, or defragment the source and run k0s backup again", size>>20, a.quota>>20)
+	}
+	a.hasSnapshot = true
+	return save(a.snapshot, content)
 }
 
 func save(name string, content io.Reader) error {
@@ -121,7 +141,7 @@ func (a *archive) checkComplete() error {
 		return errors.New("the archive has no etcd-snapshot.db; only clusters whose etcd is managed by k0s can be imported")
 	}
 	if a.config == nil {
-		return errors.New("the archive has no k0s configuration; add the source's file to its top level")
+		return errors.New("the archive has no valid k0s configuration; add the source's file to its top level")
 	}
 	for _, purpose := range purposes() {
 		if pair, files := a.pairs[purpose], purpose.Files(); len(pair.Cert) == 0 || len(pair.Key) == 0 {

@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -27,6 +28,7 @@ const (
 	profile       = "configmaps/kube-system/worker-config-default-1."
 	chart         = "helm.k0sproject.io/charts/kube-system/k0s-addon-chart-"
 	clusterConfig = "k0s.k0sproject.io/clusterconfigs/kube-system/k0s"
+	quota         = 2 << 20
 	snapshotFile  = "etcd-snapshot.db"
 )
 
@@ -76,7 +78,21 @@ func convert(t *testing.T, packed []byte) (string, error) {
 	t.Helper()
 	from, to := filepath.Join(t.TempDir(), "backup.tar.gz"), filepath.Join(t.TempDir(), "new", "snapshot.db")
 	require.NoError(t, os.WriteFile(from, packed, 0o600))
-	return to, archive.Convert(from, to, "etcd:v3.6.14")
+	return to, archive.Convert(from, to, "etcd:v3.6.14", quota)
+}
+
+func valuesOf(t *testing.T, snapshot string) map[string]string {
+	t.Helper()
+	values := map[string]string{}
+	require.NoError(t, prepare.Edit(snapshot, func(tx *bbolt.Tx) error {
+		return tx.Bucket([]byte("key")).ForEach(func(_, value []byte) error {
+			var pair mvccpb.KeyValue
+			require.NoError(t, pair.Unmarshal(value))
+			values[string(pair.Key)] = string(pair.Value)
+			return nil
+		})
+	}))
+	return values
 }
 
 func TestConvert_DescribesCurrentObjects(t *testing.T) {
@@ -99,15 +115,7 @@ func TestConvert_DescribesCurrentObjects(t *testing.T) {
 		{"autopilot.k0sproject.io/plans/autopilot", "{}"},
 	}...)))
 	require.NoError(t, err)
-	values := map[string]string{}
-	require.NoError(t, prepare.Edit(snapshot, func(tx *bbolt.Tx) error {
-		return tx.Bucket([]byte("key")).ForEach(func(_, value []byte) error {
-			var pair mvccpb.KeyValue
-			require.NoError(t, pair.Unmarshal(value))
-			values[string(pair.Key)] = string(pair.Value)
-			return nil
-		})
-	}))
+	values := valuesOf(t, snapshot)
 	assert.Len(t, values, 9)
 	assert.NotContains(t, values, "/registry/"+clusterConfig)
 	record, err := snapshots.RecordFormat().Decode(values[snapshots.RecordKey])
@@ -132,6 +140,37 @@ func TestConvert_DescribesCurrentObjects(t *testing.T) {
 	}, record.Import.Samples)
 }
 
+func TestConvert_OmitsSettingsOfEncryptedClusterConfig(t *testing.T) {
+	t.Parallel()
+	files := backup(t, "3.6.0", [2]string{profile + "36", "-"}, [2]string{clusterConfig, "k8s:enc:kms:v2:vault:x"})
+	files["config.yml"].Data = []byte(`spec: {api: {extraArgs: {service-account-issuer: custom}},
+  network: {nodeLocalLoadBalancing: {enabled: true}}}`)
+	snapshot, err := convert(t, pack(t, files))
+	require.NoError(t, err)
+	record, err := snapshots.RecordFormat().Decode(valuesOf(t, snapshot)[snapshots.RecordKey])
+	require.NoError(t, err)
+	assert.Equal(t, "custom", record.Import.Issuer)
+	assert.Equal(t, map[string]string{
+		"serviceCIDR": "10.96.0.0/12", "clusterDomain": "cluster.local", "primaryAddressFamily": "IPv4",
+		"nodeLocalLoadBalancing.enabled": "true",
+	}, record.Import.Network)
+}
+
+func TestConvert_LimitsFiles(t *testing.T) {
+	t.Parallel()
+	with := func(name, content string) error {
+		files := backup(t, "3.6.0", [2]string{profile + "36", "-"})
+		files[name] = &fstest.MapFile{Data: []byte(content)}
+		_, err := convert(t, pack(t, files))
+		return err
+	}
+	aliases := "a: &a " + strings.Repeat("x", 400<<10) + "\nb: [" + strings.Repeat("*a,", 50) + "]"
+	require.NoError(t, with("config.yml", ""))
+	require.ErrorContains(t, with("config.yml", aliases), "no valid k0s configuration")
+	require.ErrorContains(t, with("empty.yaml", ""), "second configuration")
+	require.ErrorContains(t, with(snapshotFile, strings.Repeat("x", quota+1)), "the etcd quota is 2 MiB")
+}
+
 func TestConvert_RejectsUnusableArchives(t *testing.T) {
 	t.Parallel()
 	without := func(name string) []byte {
@@ -142,14 +181,14 @@ func TestConvert_RejectsUnusableArchives(t *testing.T) {
 	valid, damaged := without(""), backup(t, "3.6.0")
 	damaged[snapshotFile].Data[100]++
 	for message, packed := range map[string][]byte{
-		"archive: EOF":              nil,
-		"unexpected EOF":            valid[:len(valid)-4],
-		"checksum does not match":   pack(t, damaged),
-		"has no etcd-snapshot.db":   without(snapshotFile),
-		"has no k0s configuration":  without("config.yml"),
-		"pki/sa.key":                without("pki/sa.key"),
-		"no default worker profile": pack(t, backup(t, "3.6.0")),
-		"data of etcd 3.7.0":        pack(t, backup(t, "3.7.0")),
+		"archive: EOF":               nil,
+		"unexpected EOF":             valid[:len(valid)-4],
+		"checksum does not match":    pack(t, damaged),
+		"has no etcd-snapshot.db":    without(snapshotFile),
+		"no valid k0s configuration": without("config.yml"),
+		"pki/sa.key":                 without("pki/sa.key"),
+		"no default worker profile":  pack(t, backup(t, "3.6.0")),
+		"data of etcd 3.7.0":         pack(t, backup(t, "3.7.0")),
 	} {
 		_, err := convert(t, packed)
 		assert.ErrorContains(t, err, message)

@@ -54,6 +54,8 @@ type scan struct {
 	source        snapshots.Import
 	clusterConfig map[string]any
 	samples       map[string]snapshots.Sample
+	// configUnreadable is true if the ClusterConfig exists, but is encrypted.
+	configUnreadable bool
 	// obsolete are the revisions to delete.
 	obsolete [][]byte
 }
@@ -116,7 +118,7 @@ func (s *scan) observe(key string, value []byte) {
 		s.source.Charts = append(s.source.Charts, name)
 	}
 	if key == clusterConfigKey {
-		_ = json.Unmarshal(value, &s.clusterConfig) // If it is encrypted, only the configuration file is compared.
+		s.configUnreadable = json.Unmarshal(value, &s.clusterConfig) != nil
 	}
 	sample := s.sampleOf(key, value)
 	if isObsolete(key) || sample.Resource == "" && sample.Provider == "identity" {
@@ -143,13 +145,24 @@ func (s *scan) sampleOf(key string, value []byte) snapshots.Sample {
 	return sample
 }
 
-func (s *scan) result(file map[string]any) *snapshots.Import {
+// network returns the network settings of the source that are known.
+func (s *scan) network(file map[string]any) map[string]string {
 	// k0s reads these settings only from its file. The ClusterConfig contains the defaults of its CRD.
-	for _, field := range []string{"serviceCIDR", "clusterDomain", "primaryAddressFamily"} {
+	nodeLocal := []string{"serviceCIDR", "clusterDomain", "primaryAddressFamily"}
+	for _, field := range nodeLocal {
 		unstructured.RemoveNestedField(s.clusterConfig, "spec", "network", field)
 	}
+	settings := desired.NetworkSettings(file, s.clusterConfig)
+	maps.DeleteFunc(settings, func(key, _ string) bool {
+		_, inFile, _ := unstructured.NestedFieldNoCopy(file, strings.Split("spec.network."+key, ".")...)
+		return s.configUnreadable && !inFile && !slices.Contains(nodeLocal, key)
+	})
+	return settings
+}
+
+func (s *scan) result(file map[string]any) *snapshots.Import {
 	source := s.source
-	source.Network = desired.NetworkSettings(file, s.clusterConfig)
+	source.Network, source.Issuer = s.network(file), k0sconfig.Flags(file, "api")["service-account-issuer"]
 	slices.Sort(source.Charts)
 	remaining := sampleBytes
 	for _, id := range slices.Sorted(maps.Keys(s.samples)) {
