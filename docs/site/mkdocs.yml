@@ -53,6 +53,7 @@ nav:
   - install.md
   - first-cluster.md
   - comparison.md
+  - testing.md
   - Migration:
     - From k0sproject's k0smotron: migrate.md
     - migrate-manifests.md
