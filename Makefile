@@ -12,7 +12,7 @@ MODULES   := shared bootstrap controlplane-incluster controlplane-machines e2e
 PROVIDERS := bootstrap controlplane-incluster controlplane-machines
 OUT       ?= $(CURDIR)/dist
 STEP      := .github/tools/step
-SCENARIOS ?= install hosted machines upgrades gitops monitoring gateway join docker
+SCENARIOS ?= install hosted machines upgrades gitops monitoring gateway kubernetes join docker
 # Maximum number of concurrent scenarios. Each idle control plane Machine uses about a sixth of a CPU core.
 E2E_PARALLEL     ?= 3
 # Results are cached by their inputs. Set NO_TEST_CACHE=1 to rerun passing tests, for example to find flakes.
@@ -213,6 +213,11 @@ lab-bench-memory: lab-check ## Compare garbage collection settings with 50,000 o
 conformance: lab-check ## Run Cluster API's e2e specs on its Docker provider; FOCUS=<regexp> selects specs.
 	@$(STEP) "conformance" go test -C e2e -v -count=1 -tags e2e -timeout 3h ./conformance \
 	  -ginkgo.v -ginkgo.no-color -ginkgo.timeout=3h -ginkgo.focus='$(FOCUS)'
+
+.PHONY: kubernetes-conformance
+kubernetes-conformance: lab-check ## Run Kubernetes' conformance specs; accepts CLUSTER=Hosted|Gateway|Machines, FOCUS and RESUME=1.
+	@$(STEP) "Kubernetes conformance" env CONFORMANCE_REPORTS="$$(realpath -m "$(OUT)")/kubernetes-conformance" \
+	  go test -C e2e -v -count=1 -tags e2e -timeout 0 -run '$(CLUSTER)' ./scenarios/kubernetes
 
 .PHONY: soak
 soak: lab-check ## Check linearizability under faults; accepts SOAK_DURATION=30m, SOAK_SEED=<n> and FOCUS=<regexp>.

@@ -31,13 +31,7 @@ jobs:
           chmod +x "$binary"
           echo "${variable}_BINARY=/tmp/$binary" >>"$GITHUB_ENV"
         done
-    - name: Download Traefik for the gateway test
-      working-directory: ${{ runner.temp }}
-      run: |
-        release=https://github.com/traefik/traefik/releases/download/v3.7.1 archive=traefik_v3.7.1_linux_amd64.tar.gz
-        curl -fsSLO "$release/$archive"
-        curl -fsSL "$release/traefik_v3.7.1_checksums.txt" | grep " $archive$" | sha256sum --check
-        sudo tar -xzf "$archive" -C /usr/local/bin traefik
+    - uses: ./.github/actions/traefik
     - if: github.event_name != 'pull_request'
       run: .ci/sudo-make demo demo-clean
     - run: >

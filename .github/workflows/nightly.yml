@@ -42,6 +42,26 @@ jobs:
     - run: .ci/sudo-make conformance
     - if: always()
       run: .ci/sudo-make lab-down
+  kubernetes-conformance:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    strategy:
+      fail-fast: false
+      matrix:
+        cluster: [Hosted, Gateway, Machines]
+    steps:
+    - uses: actions/checkout@v5
+    - uses: ./.github/actions/setup
+    - uses: ./.github/actions/traefik
+    - run: .ci/sudo-make kubernetes-conformance CLUSTER=${{ matrix.cluster }}
+    - if: always()
+      uses: actions/upload-artifact@v4
+      with:
+        name: kubernetes-conformance-${{ matrix.cluster }}
+        path: dist/kubernetes-conformance
+        if-no-files-found: error # The test was skipped.
+    - if: always()
+      run: .ci/sudo-make lab-down
   soak:
     runs-on: ubuntu-24.04
     timeout-minutes: 180

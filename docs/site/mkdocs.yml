@@ -157,6 +157,7 @@ nav:
   - security.md
   - performance.md
   - conformance.md
+  - kubernetes-conformance.md
   - robustness.md
 - Contributing:
   - architecture.md

@@ -14,6 +14,14 @@ import (
 // scenario passed. The next run without KEEP deletes them.
 func KeepClusters() bool { return os.Getenv("KEEP") != "" }
 
+// CleanUp calls undo when the test ends, unless KEEP is set.
+func CleanUp(t *testing.T, undo func()) {
+	t.Helper()
+	if !KeepClusters() {
+		t.Cleanup(undo)
+	}
+}
+
 // logKeptCluster logs how to inspect, reuse and delete a retained cluster.
 func (c Cluster) logKeptCluster(t *testing.T) {
 	t.Helper()

@@ -152,11 +152,17 @@ func (b Builder) ensure(ctx context.Context, m *module, name, pkg string) error 
 	return os.WriteFile(stamp.Name(), []byte(origin+"\n"), 0o644)
 }
 
+// compile builds a main package, or the tests of a package if name has the suffix ".test".
 func (b Builder) compile(ctx context.Context, m *module, name, pkg string) error {
 	started, part, done := time.Now(), filepath.Join(m.out, ".partial-"+name), make(chan error)
 	defer os.Remove(part)
+	args := []string{"build"}
+	if strings.HasSuffix(name, ".test") {
+		args = []string{"test", "-c", "-vet=off"}
+	}
+	args = append(args, "-trimpath", "-buildvcs=false", "-ldflags=-s -w "+m.ldflags, "-o", part, pkg)
 	go func() {
-		_, err := m.runGo(ctx, "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w "+m.ldflags, "-o", part, pkg)
+		_, err := m.runGo(ctx, args...)
 		done <- err
 	}()
 	for {

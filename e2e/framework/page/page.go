@@ -40,15 +40,21 @@ func Check(t *testing.T, page, templateFile string, captured map[string]string) 
 // Commands returns the contents of the sh code blocks under a heading. It fails the test if there are none.
 func Commands(t *testing.T, page, heading string) string {
 	t.Helper()
+	return Blocks(t, page, heading, "sh")
+}
+
+// Blocks is like [Commands] for the code blocks of any language.
+func Blocks(t *testing.T, page, heading, language string) string {
+	t.Helper()
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(text), "# "+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n##")
-	var commands strings.Builder
-	for _, block := range strings.Split(section, "```sh\n")[1:] {
-		shell, _, _ := strings.Cut(block, "```")
-		commands.WriteString(shell)
+	var blocks strings.Builder
+	for _, block := range strings.Split(section, "```"+language+"\n")[1:] {
+		code, _, _ := strings.Cut(block, "```")
+		blocks.WriteString(code)
 	}
-	require.NotEmpty(t, commands.String(), "commands below %q in %s", heading, filepath.Base(page))
-	return commands.String()
+	require.NotEmpty(t, blocks.String(), "%s blocks below %q in %s", language, heading, filepath.Base(page))
+	return blocks.String()
 }

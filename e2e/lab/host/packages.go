@@ -45,7 +45,9 @@ const allowUpgradesEnvVar = "LAB_ALLOW_UPGRADES"
 
 // programs maps packages to the program that the lab needs from them. Other vendors ship these programs in packages
 // that conflict with the distribution's, such as Docker's containerd.io.
-var programs = map[string]string{"containerd": "containerd", "runc": "runc", "docker.io": "dockerd"}
+var programs = map[string]string{
+	"containerd": "containerd", "runc": "runc", "docker.io": "dockerd", "busybox": "busybox",
+}
 
 // InstallPackages installs missing packages without starting their services, and returns the newly installed names. If
 // apt would remove or upgrade an installed package, it returns an error and installs nothing.

@@ -27,8 +27,9 @@ var iptablesNames = []string{
 // libraryPattern matches a library path followed by its load address in ldd output.
 var libraryPattern = regexp.MustCompile(`(?m)(/\S+) \(0x[0-9a-f]+\)$`)
 
-// iptablesFiles returns iptables, its extensions and their shared libraries from a Debian root file system.
-func iptablesFiles(ctx context.Context, rootfs string) ([]image.File, error) {
+// IptablesFiles returns iptables, its extensions and their shared libraries from a Debian root file system. It
+// includes the shared libraries of programs, which may be statically linked.
+func IptablesFiles(ctx context.Context, rootfs string, programs ...string) ([]image.File, error) {
 	extensions, err := runInChroot(ctx, rootfs, "sh", "-c", "echo /usr/lib/*/xtables")
 	if err != nil {
 		return nil, err
@@ -38,7 +39,13 @@ func iptablesFiles(ctx context.Context, rootfs string) ([]image.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	libraries := slices.Compact(slices.Sorted(slices.Values(parseLibraries(listing))))
+	libraries := parseLibraries(listing)
+	for _, file := range programs {
+		if listing, err = runInChroot(ctx, rootfs, "ldd", file); err == nil { // ldd fails for a static binary.
+			libraries = append(libraries, parseLibraries(listing)...)
+		}
+	}
+	libraries = slices.Compact(slices.Sorted(slices.Values(libraries)))
 	if len(libraries) == 0 {
 		return nil, errors.New("ldd reported no shared libraries for iptables")
 	}

@@ -3,7 +3,7 @@
 // Package workerimages builds the images that k0s runs on workers from local binaries, and tags them with k0s's default
 // names. Lab machines import them, so no registry is needed.
 //
-// kube-router and metrics-server cannot be built this way, so the lab's test manifests disable them.
+// kube-router and metrics-server take minutes to build, so the lab's manifests disable them; see package testimages.
 package workerimages
 
 import (
@@ -80,7 +80,7 @@ func Ensure(ctx context.Context, dir, rootfs string, programs Programs, names []
 
 // Images returns the definitions of the images in the archive that [Ensure] builds.
 func Images(ctx context.Context, rootfs string, programs Programs) ([]image.Image, error) {
-	iptables, err := iptablesFiles(ctx, rootfs)
+	iptables, err := IptablesFiles(ctx, rootfs)
 	if err != nil {
 		return nil, fmt.Errorf("collecting iptables for kube-proxy: %w", err)
 	}

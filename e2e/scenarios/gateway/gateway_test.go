@@ -33,14 +33,14 @@ const (
 func TestGateway(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
-	traefik := traefikSpec(t)
-	serveDNS(t, "amber", "birch", "cedar")
+	traefik := lab.Traefik(t, "--providers.kubernetesingressnginx", "--providers.kubernetesgateway")
+	lab.ServeGatewayDNS(t, "amber", "birch", "cedar")
 	workers := unreadyWorkers(providerImageURL(t))
 	birch := lab.Create(t, "birch", ingress("birch", byTLSRoute), workers, previousMinor(t),
 		framework.Patch(controlPlane, `{spec: {isolation: {mode: Strict}}}`))
 	t.Run("MissingCRD", func(t *testing.T) { waitForProblem(t, birch, "requires the TLSRoute CRD") })
 	installGatewayAPI(t)
-	start(t, traefik)
+	lab.StartProgram(t, traefik)
 	amber := lab.Create(t, "amber", ingress("amber", byIngress), workers)
 	cedar := lab.Create(
 		t,
@@ -49,7 +49,7 @@ func TestGateway(t *testing.T) {
 		framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`),
 		framework.Patch(controlPlane, `{spec: {service: {type: NodePort}}}`),
 	)
-	cleanUp(t, func() { birch.Delete(t) }) // Draining its worker requires the gateway.
+	framework.CleanUp(t, func() { birch.Delete(t) }) // Draining its worker requires the gateway.
 	for _, cluster := range []framework.Cluster{amber, birch, cedar} {
 		cluster.WaitForCondition(t, condition(cluster, "Available", "True"), timeout)
 	}
@@ -65,7 +65,7 @@ func TestGateway(t *testing.T) {
 		for _, writer := range writers {
 			writer.LongestOutage(t, timeout)
 		}
-		stop(t, traefik)
+		lab.StopProgram(t, traefik)
 		time.Sleep(time.Second)
 		require.NoError(t, mgmt.Start(t.Context(), lab.Paths, traefik))
 		for _, writer := range writers {

@@ -24,7 +24,7 @@ spec:
     kind: ClusterConfig
     spec:
       network:
-        # The kube-router image is unavailable offline. Lab machines provide a bridge network instead.
+        # The kube-router image is not preloaded. Lab machines provide a bridge network instead.
         provider: custom
       telemetry:
         enabled: false
@@ -37,5 +37,5 @@ spec:
           evictionHard: {memory.available: 100Mi}
           imageGCHighThresholdPercent: 100
   controlPlaneFlags:
-  # The metrics-server image is unavailable offline.
+  # The metrics-server image is not preloaded.
   - --disable-components=metrics-server

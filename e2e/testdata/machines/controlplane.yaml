@@ -22,7 +22,7 @@ spec:
       - arch: ${ARCH}
         sha256: "${K0S_SHA256}"
     args:
-    # The metrics-server image is unavailable offline.
+    # The metrics-server image is not preloaded.
     - --disable-components=metrics-server
     # The host's open file limit may be lower than k0s requires.
     - --ignore-pre-flight-checks
@@ -31,7 +31,7 @@ spec:
       kind: ClusterConfig
       spec:
         network:
-          # The kube-router image is unavailable offline. Lab machines provide a bridge network instead.
+          # The kube-router image is not preloaded. Lab machines provide a bridge network instead.
           provider: custom
         telemetry:
           enabled: false
