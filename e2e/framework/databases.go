@@ -133,14 +133,16 @@ func (l *Lab) StartNATS(t *testing.T) *Database {
 }
 
 // prepareDatabase installs a package and creates an empty data directory. When the test ends, it stops the named process
-// and deletes the directory.
+// and deletes the directory, unless KEEP is set.
 func (l *Lab) prepareDatabase(t *testing.T, name, packageName, user string) (ctx context.Context, data string) {
 	t.Helper()
 	ctx = context.WithoutCancel(t.Context())
 	_, err := l.InstallPackages(ctx, []string{packageName})
 	require.NoError(t, err)
 	require.NoError(t, l.removeProgram(ctx, name))
-	t.Cleanup(func() { require.NoError(t, l.removeProgram(ctx, name)) })
+	if !KeepClusters() {
+		t.Cleanup(func() { require.NoError(t, l.removeProgram(ctx, name)) })
+	}
 	data = filepath.Join(l.Paths.State, name)
 	require.NoError(t, command.Run(ctx, "install", "--directory", "--owner="+user, "--mode=0700", data))
 	return ctx, data

@@ -18,6 +18,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/e2e/framework"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
+	"github.com/k0smotron/k0smotron/e2e/lab/machines"
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 )
 
@@ -34,6 +35,7 @@ func TestMigration(t *testing.T) {
 	step("InstallClusterAPI", f.installClusterAPI)
 	step("InstallUpstream", f.installUpstream)
 	step("CreateClusters", f.createClusters)
+	step("CreateKine", func(sub *testing.T) { f.createKine(sub, lab.StartPostgres(t, "")) })
 	step("PrepareCommand", f.prepareCommand)
 	step("MigrateOneMember", func(t *testing.T) { f.migrate(t, "--dir=first") })
 	step("RollBack", f.rollBack)
@@ -41,7 +43,9 @@ func TestMigration(t *testing.T) {
 	step("MigrateThreeMembers", func(t *testing.T) { f.migrate(t, "--dir=second") })
 	step("CleanUp", f.cleanUp)
 	step("ScaleAndRollOutHosted", f.changeHosted)
-	step("ScaleAndRollOutMachines", f.changeMachines)
+	step("UpgradeAdoptedInPlace", f.upgradeInPlace)
+	step("ScaleAndRemediateAdopted", f.remediate)
+	step("RollOutMachines", f.rollOutMachines)
 }
 
 // workload retries kubectl with the kubeconfig that upstream issued, which must keep working.
@@ -77,8 +81,8 @@ func (f fixture) identities(t *testing.T) []string {
 	require.NoError(t, err)
 	found := []string{
 		process, f.Kubectl(t, "get", "machines", "-o", "jsonpath={.items[*].metadata['uid','deletionTimestamp']}"),
-		f.Kubectl(t, "get", "service/kmc-old-hosted-lb", "pvc/etcd-data-kmc-old-hosted-etcd-0", "-o",
-			"jsonpath={.items[*].metadata.uid} {..loadBalancer}"),
+		f.Kubectl(t, "get", "service/kmc-old-hosted-lb", "service/kmc-old-kine-nodeport",
+			"pvc/etcd-data-kmc-old-hosted-etcd-0", "-o", "jsonpath={.items[*].metadata.uid} {..loadBalancer} {..nodePort}"),
 	}
 	for _, c := range f.clusters() {
 		f.workload(t, c, "logs", "deployment/hello")
@@ -101,7 +105,7 @@ func (f fixture) checkWorkers(t *testing.T) {
 func (f fixture) migrate(t *testing.T, dir string) {
 	framework.Eventually(t, timeout, func() error { return f.command(t, "plan", components).Run() })
 	before := f.identities(t)
-	hosted, onMachines := f.hosted.StartWriter(t), f.machines.StartWriter(t)
+	hosted, kine, onMachines := f.hosted.StartWriter(t), f.kine.StartWriter(t), f.machines.StartWriter(t)
 
 	killed := f.command(t, "apply", components, dir)
 	killed.Stdout = nil
@@ -118,7 +122,7 @@ func (f fixture) migrate(t *testing.T, dir string) {
 
 	f.machines.WaitForStable(t, 1, timeout)
 	f.checkWorkers(t)
-	t.Logf("API downtime: hosted %s, on Machines %s", hosted.Stop(t), onMachines.Stop(t))
+	t.Logf("API downtime: etcd %s, kine %s, on Machines %s", hosted.Stop(t), kine.Stop(t), onMachines.Stop(t))
 	assert.Equal(t, before, f.identities(t))
 }
 
@@ -127,14 +131,14 @@ func (f fixture) rollBack(t *testing.T) {
 		return f.Kubectl(t, "get", "machines", "-o", "jsonpath={.items[*].metadata.uid}") +
 			f.workload(t, f.hosted, "get", "deployment/hello", "-o", "jsonpath={.metadata.uid}")
 	}
-	before, writer := uids(), f.machines.StartWriter(t)
+	before, kine, onMachines := uids(), f.kine.StartWriter(t), f.machines.StartWriter(t)
 	require.Error(t, f.command(t, "rollback", "--dir=first").Run(), "losing writes requires a confirmation")
 	require.NoError(t, f.command(t, "rollback", "--dir=first", "--discard-writes=default/old-hosted").Run())
 	worker := f.hosted.Machine(t)
 	require.NoError(t, f.Agent.PowerCut(t.Context(), worker))
 	require.NoError(t, f.Agent.Start(t.Context(), worker))
 	f.checkWorkers(t)
-	writer.Stop(t)
+	t.Logf("API downtime: kine %s, on Machines %s", kine.Stop(t), onMachines.Stop(t))
 	assert.Equal(t, before, uids())
 }
 
@@ -165,6 +169,7 @@ func (f fixture) cleanUp(t *testing.T) {
 	plan, err := f.Clusterctl(t.Context(), "upgrade", "plan")
 	require.NoError(t, err)
 	assert.Contains(t, plan, "control-plane-k0smotron-machines")
+	f.kine.Delete(t)
 }
 
 func (f fixture) changeHosted(t *testing.T) {
@@ -186,12 +191,45 @@ func (f fixture) changeHosted(t *testing.T) {
 	f.Kubectl(t, "get", "pvc/etcd-data-kmc-old-hosted-etcd-0", "pvc/old-hosted-migration")
 }
 
-// changeMachines scales and rolls out together, so that only the adopted controller is replaced.
-func (f fixture) changeMachines(t *testing.T) {
+func (f fixture) upgradeInPlace(t *testing.T) {
+	writer, adopted := f.machines.StartWriter(t), f.machines.ControllerNames(t)
+	version, sum := lab.UpgradeTarget(t)
+	f.machines.PatchControlPlane(t, fmt.Sprintf(`{"spec":{"version":%q,"k0sConfigSpec":{
+		"downloadURL":"http://%s/k0s-{version}-{arch}","downloadOptions":{"checksums":[{"arch":%q,"sha256":%q}]}}}}`,
+		version, machines.DownloadAddress, layout.Arch(), sum))
+	f.machines.WaitForStable(t, 1, timeout)
+	require.Equal(t, adopted, f.machines.ControllerNames(t))
+	status, err := f.Exec(t, adopted[0], "k0s", "status")
+	require.NoError(t, err)
+	assert.Contains(t, status, version)
+	writer.Stop(t)
+}
+
+// remediate adds two controllers to the adopted one, and then powers it off.
+func (f fixture) remediate(t *testing.T) {
 	writer, adopted := f.machines.StartWriter(t), f.machines.ControllerNames(t)[0]
-	f.machines.StartRollout(t, "old-machines-next")
 	f.machines.Scale(t, 3)
-	f.machines.WaitForStable(t, 3, 2*timeout)
-	assert.NotContains(t, f.machines.ControllerNames(t), adopted)
+	f.machines.WaitForStable(t, 3, timeout)
+	require.Contains(t, f.machines.ControllerNames(t), adopted)
+
+	f.Apply(t, `---
+{apiVersion: cluster.x-k8s.io/v1beta2, kind: MachineHealthCheck, metadata: {name: old-machines, namespace: default}, spec: {
+  clusterName: old-machines, selector: {matchLabels: {cluster.x-k8s.io/control-plane: ""}}, checks: {nodeStartupTimeoutSeconds: 0,
+    unhealthyMachineConditions: [{type: APIServerHealthy, status: "False", timeoutSeconds: 60}]}}}`)
+	require.NoError(t, f.Agent.PowerCut(t.Context(), adopted))
+	f.waitFor(t, "machine/"+adopted, "delete")
+	f.Kubectl(t, "delete", "machinehealthcheck/old-machines")
+	f.machines.WaitForStable(t, 3, timeout)
+	writer.Stop(t)
+}
+
+// rollOutMachines also scales down, so that only one controller is created.
+func (f fixture) rollOutMachines(t *testing.T) {
+	writer, before := f.machines.StartWriter(t), f.machines.ControllerNames(t)
+	f.machines.Scale(t, 1)
+	f.machines.StartRollout(t, "old-machines-next")
+	f.machines.WaitForStable(t, 1, 2*timeout)
+	assert.NotContains(t, before, f.machines.ControllerNames(t)[0])
+	f.workload(t, f.machines, "logs", "deployment/hello")
 	writer.Stop(t)
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 	"github.com/k0smotron/k0smotron/e2e/lab/machines"
+	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 )
 
 const (
@@ -40,6 +41,8 @@ type fixture struct {
 	framework.SecondaryLab
 
 	hosted, machines framework.Cluster
+	// kine has a NodePort Service and no workers.
+	kine framework.Cluster
 	// dir contains the command and its files. It outlives the test, so that steps can be rerun with KEEP.
 	dir string
 }
@@ -48,6 +51,7 @@ func newFixture(t *testing.T) fixture {
 	f := fixture{SecondaryLab: lab.CreateEmptyManagement(t, "migration")}
 	f.TakeOverAddress(t, address)
 	f.hosted, f.machines = f.Prepare(t, "old-hosted"), f.PrepareOnMachines(t, "old-machines")
+	f.kine = f.Prepare(t, "old-kine")
 	f.dir = filepath.Join(lab.Paths.State, f.ManagerNode)
 	return f
 }
@@ -92,11 +96,21 @@ func (f fixture) upstreamManifests(t *testing.T) string {
 			controlPlaneFlags: `+disabled+`], patches: [{target: {kind: Service, component: control-plane},
 			patch: {type: merge, content: '{"spec": {"loadBalancerIP": "`+address+`"}}'}}]}}`), skipVersionCheck(),
 	) + "\n---\n" + f.machines.Manifests(t, workers, skipVersionCheck(),
-		framework.Patch("LabCluster", `{spec: {loadBalancer: {ports: [6443, 8132, 9443]}}}`),
+		framework.Patch("LabCluster", `{spec: {loadBalancer: {ports: [6443, 8132]}}}`),
 		framework.Patch("K0sControlPlane", `{apiVersion: controlplane.cluster.x-k8s.io/v1beta1, spec: {updateStrategy: null,
 			k0sConfigSpec: {`+download+`, args: `+disabled+`, --ignore-pre-flight-checks]},
 			machineTemplate: {spec: null, infrastructureRef: {apiVersion: infrastructure.cluster.x-k8s.io/v1beta2,
 				kind: LabMachineTemplate, name: old-machines-controllers, namespace: default}}}}`))
+}
+
+// createKine passes the database URL in the spec, from which the migration must move it to a Secret.
+func (f fixture) createKine(t *testing.T, database *framework.Database) {
+	source, _, _ := strings.Cut(database.Source, "?")
+	require.NoError(t, mgmt.Apply(t.Context(), f.Paths, f.kine.Manifests(t,
+		framework.Remove("MachineDeployment"), framework.Remove("K0sWorkerConfigTemplate"),
+		framework.Patch("K0smotronControlPlane", `{spec: {version: v1.36.3+k0s.2, image: null, service: {type: NodePort},
+			storage: {type: kine, etcd: null, kine: {dataSourceURL: "`+source+`?sslmode=require"}}}}`))))
+	f.waitFor(t, "k0smotroncontrolplane/old-kine", "condition=Available")
 }
 
 // skipVersionCheck lets workers use the version that kubelets report, although the control plane specifies a build.
