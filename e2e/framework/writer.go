@@ -19,6 +19,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/rand"
+	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -50,7 +51,23 @@ type Writer struct {
 // StartWriter starts a Writer, which runs until [Writer.Stop] is called or the test ends.
 func (c Cluster) StartWriter(t *testing.T) *Writer {
 	t.Helper()
-	w := newWriter(c.Workload(t), writeInterval)
+	return startWriter(t, c.Workload(t))
+}
+
+// StartWriterWith is like [Cluster.StartWriter], but uses a kubeconfig file.
+func StartWriterWith(t *testing.T, kubeconfig string) *Writer {
+	t.Helper()
+	config, err := clientcmd.BuildConfigFromFlags("", kubeconfig)
+	require.NoError(t, err)
+	config.QPS, config.Timeout = -1, 30*time.Second
+	workload, err := client.New(config, client.Options{})
+	require.NoError(t, err)
+	return startWriter(t, workload)
+}
+
+func startWriter(t *testing.T, workload client.Client) *Writer {
+	t.Helper()
+	w := newWriter(workload, writeInterval)
 	ctx, stop := context.WithCancel(t.Context())
 	w.stop = stop
 	go w.run(ctx)

@@ -34,6 +34,10 @@ const (
 // Hash returns 16 hexadecimal digits that identify text.
 func Hash(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
 
+// AdoptionToken returns the token that takes over a kine database. location is the [Hash] of the database, and owner is
+// empty if no cluster has claimed it.
+func AdoptionToken(location, owner string) string { return Hash(location + " " + owner) }
+
 // PodSAN returns the name that identifies a pod in the serving certificate of its API server.
 func PodSAN(uid string) string { return uid + podSANSuffix }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -16,7 +17,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/migrate/planner"
 	"github.com/k0smotron/k0smotron/shared/identity"
 )
@@ -51,18 +54,40 @@ func (m *Migration) Apply(ctx context.Context, components planner.Objects) error
 	if m.hasStarted(stepRollback) {
 		return fmt.Errorf("%s contains a rollback; run rollback to complete it, then apply with a new --dir", m.Dir)
 	}
-	steps := m.sharedSteps()
-	for _, c := range m.plan.Clusters {
+	steps, selected := m.sharedSteps(), m.selectedClusters()
+	if len(selected)+len(m.Skip) != len(m.plan.Clusters) {
+		return fmt.Errorf("--skip is %v, but must list some of the clusters %v", m.Skip, m.plan.Clusters)
+	}
+	for _, c := range selected {
 		steps = append(steps, m.clusterSteps(c)...)
 	}
 	if err := m.run(ctx, steps); err != nil {
 		return fmt.Errorf("%w\nRun apply with the same --dir to resume, or rollback to revert", err)
 	}
-	m.printf("The migration is complete. The old volumes and the snapshots are retained.")
-	for _, c := range m.plan.Clusters {
-		if c.Hosted != nil {
-			m.printf("Set spec.service.name to %s in your manifest of %s.", c.Hosted.Service.GetName(),
-				planner.Describe(c.ControlPlane))
+	return m.printResult()
+}
+
+func (m *Migration) selectedClusters() []*planner.Cluster {
+	return slices.DeleteFunc(slices.Clone(m.plan.Clusters), func(c *planner.Cluster) bool {
+		return slices.Contains(m.Skip, c.String())
+	})
+}
+
+func (m *Migration) printResult() error {
+	if len(m.Skip) > 0 {
+		m.printf("Skipped %s. Before the cleanup, run apply without --skip.", strings.Join(m.Skip, ", "))
+	} else {
+		m.printf("The migration is complete. The old volumes and the snapshots are retained.")
+	}
+	m.printf("Before you resume GitOps, make sure that it neither applies nor prunes the old providers.")
+	for _, c := range m.selectedClusters() {
+		if additions := c.ManifestAdditions(); len(additions) > 0 {
+			text, err := yaml.Marshal(additions)
+			if err != nil {
+				return err
+			}
+			m.printf("\nAdd to the converted manifest or a ClusterClass patch of %s:\n%s",
+				planner.Describe(c.ControlPlane), strings.TrimSpace(string(text)))
 		}
 	}
 	return nil
@@ -172,7 +197,7 @@ func (m *Migration) stopUpstream(ctx context.Context) error {
 func (m *Migration) checkUpstreamStopped(ctx context.Context) error {
 	for _, manager := range originals(m.plan.Upstream.Managers) {
 		if err := m.checkStopped(ctx, manager); err != nil {
-			return fmt.Errorf("%s: %w; suspend the tool that restarted it, and run rollback", planner.Describe(manager), err)
+			return fmt.Errorf("%s: %w; if a tool has restarted it, suspend that tool and run rollback", planner.Describe(manager), err)
 		}
 	}
 	return nil
@@ -227,8 +252,12 @@ func (m *Migration) install(ctx context.Context) error {
 // checkAdmission sends each control plane through the webhooks as if it were new, before any downtime. It reads the
 // current object, so that the user can fix a rejected field and resume.
 func (m *Migration) checkAdmission(ctx context.Context) error {
-	controlPlanes := slices.Concat(m.plan.Objects, m.plan.Created).
-		Of(planner.HostedControlPlane, planner.MachinesControlPlane)
+	var controlPlanes planner.Objects
+	for _, c := range m.selectedClusters() {
+		if c.ControlPlane != nil {
+			controlPlanes = append(controlPlanes, c.ControlPlane)
+		}
+	}
 	return m.each(ctx, controlPlanes, func(ctx context.Context, controlPlane planner.Object) error {
 		live, err := m.get(ctx, controlPlane)
 		if err != nil {
@@ -266,6 +295,9 @@ func (m *Migration) verify(ctx context.Context, c *planner.Cluster) error {
 	}}
 	if c.HasEtcd() { // The snapshot is outdated from now on.
 		operations = append(operations, m.patch(`{"spec":{"restoreFrom":null}}`))
+	} else if c.Hosted != nil {
+		operations = append(operations,
+			m.patch(`{"metadata":{"annotations":{"`+controlplanev1.AdoptDatabaseAnnotation+`":null}}}`))
 	}
 	return m.each(ctx, planner.Objects{c.ControlPlane}, operations...)
 }

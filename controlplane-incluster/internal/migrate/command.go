@@ -80,6 +80,9 @@ func clusterCommand(name string, flags *pflag.FlagSet, out io.Writer) func(conte
 	} else {
 		flags.StringSliceVar(&files, "components", nil, "Files with the output of clusterctl generate provider.")
 	}
+	if name == "apply" {
+		flags.StringSliceVar(&m.Skip, "skip", nil, "Clusters (namespace/name) to leave unfinished in this run.")
+	}
 	if name != "plan" {
 		flags.StringVar(&m.Dir, "dir", "", "Directory for the backup, which contains private keys, and the progress.")
 		flags.DurationVar(&m.Timeout, "timeout", 10*time.Minute, "Time limit for each wait.")

@@ -30,8 +30,8 @@ type progress struct {
 	ManagementCluster types.UID `json:"managementCluster"`
 	// Steps maps the IDs of steps to their states.
 	Steps map[string]string `json:"steps"`
-	// StoppedGeneration is the generation that upstream's k0s StatefulSet had during the latest final snapshot.
-	StoppedGeneration int64 `json:"stoppedGeneration,omitempty"`
+	// StoppedGenerations maps clusters to the generation of upstream's k0s StatefulSet during their final snapshot.
+	StoppedGenerations map[string]int64 `json:"stoppedGenerations,omitempty"`
 }
 
 var (

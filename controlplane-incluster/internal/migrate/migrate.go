@@ -29,6 +29,8 @@ type Migration struct {
 	Out io.Writer
 	// Dir contains the backup and the progress.
 	Dir string
+	// Skip lists the clusters, as namespace/name, that Apply leaves at their current step.
+	Skip []string
 	// Timeout limits each wait, and Interval is the delay between its attempts.
 	Timeout, Interval time.Duration
 

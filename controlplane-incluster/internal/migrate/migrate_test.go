@@ -109,15 +109,8 @@ func TestMigration(t *testing.T) {
 	})
 	subtest("ResumesAfterEachStep", s.testResume)
 	subtest("KeepsChangesAfterTheBackup", s.testChangedObject)
-	subtest("RejectsOutdatedSnapshot", func(t *testing.T) {
-		t.Helper()
-		s.killAfter(numberSnapshot, s.apply)
-		for _, patch := range []string{`{"spec":{"replicas":1}}`, scaleToZero} {
-			s.patch(planner.StatefulSet.New(namespace, "kmc-hosted"), patch)
-			s.react()
-		}
-		assert.ErrorContains(t, s.run(s.apply), "may have accepted writes")
-	})
+	subtest("RepeatsOutdatedSnapshotOfSkippedCluster", s.testRestartedCluster)
+	subtest("DetectsEarlyStart", s.testEarlyStart)
 	for number := range numberOfSteps {
 		if exhaustive.Enabled() || number == numberConvert || number == numberStart-1 {
 			subtest(fmt.Sprint("RollsBackAfterStep", number), func(t *testing.T) {
@@ -131,6 +124,58 @@ func TestMigration(t *testing.T) {
 			})
 		}
 	}
+	t.Run("KeepsNewVolumesWithoutTheOldOnes", s.testDeletedVolume)
+}
+
+// The simulator fails the test if the provider starts too early, or from a snapshot that lacks writes.
+func (s *simulator) testRestartedCluster(t *testing.T) {
+	t.Helper()
+	s.killAfter(numberSnapshot, s.apply)
+	s.patch(planner.CAPICluster.New(namespace, "hosted"), `{"spec":{"paused":null}}`)
+	s.patch(planner.StatefulSet.New(namespace, "kmc-hosted"), `{"spec":{"replicas":1}}`)
+	s.react()
+
+	var out bytes.Buffer
+	m := s.command(&out)
+	m.Skip = []string{"hosted"}
+	require.ErrorContains(t, s.apply(t.Context(), m), "must list some of the clusters")
+	m.Skip = []string{"default/hosted"}
+	require.NoError(t, s.apply(t.Context(), m))
+	assert.NotNil(t, s.find(planner.Pod, "kmc-hosted-0"))
+	assert.NotContains(t, out.String(), "The migration is complete")
+
+	m.Skip = nil
+	require.NoError(t, s.apply(t.Context(), m))
+	assert.Contains(t, out.String(), "the snapshot is repeated")
+	assert.Contains(t, out.String(), "- kmc-hosted-lb.default.svc.cluster.local\n  service:\n    name: kmc-hosted-lb\n")
+}
+
+func (s *simulator) testEarlyStart(t *testing.T) {
+	t.Helper()
+	s.killAfter(numberSnapshot, s.apply)
+	assert.Len(t, s.list(planner.Secret).OwnedBy(s.find(planner.CAPICluster, "hosted")), 5, "keys and kubeconfig")
+	require.NoError(t, s.admin.remove(t.Context(), planner.Secret.New(namespace, "hosted-etcd-server")))
+	s.runProvider(s.find(planner.HostedControlPlane, "hosted"))
+	assert.ErrorContains(t, s.run(s.apply), "unpaused too early")
+	assert.ErrorContains(t, s.command(io.Discard).Rollback(t.Context(), nil), "--discard-writes=default/hosted")
+}
+
+// testDeletedVolume must run last, because it cannot roll back.
+func (s *simulator) testDeletedVolume(t *testing.T) {
+	t.Helper()
+	s.t, s.dir = t, t.TempDir()
+	require.NoError(t, s.run(s.apply))
+	s.killAfter(1, rollBack)
+	s.writes = 0
+	require.NoError(t, s.admin.remove(t.Context(), planner.Claim.New(namespace, "etcd-data-kmc-hosted-etcd-1")))
+	for range 2 { // The claim is terminating at first.
+		assert.ErrorContains(t, s.run(rollBack), "etcd-data-kmc-hosted-etcd-1: it was deleted")
+		s.react()
+	}
+	s.patch(planner.Secret.New(namespace, "standalone-kine-datasource"),
+		`{"stringData":{"K0SMOTRON_KINE_DATASOURCE_URL":"postgres://other/standalone"}}`)
+	assert.ErrorContains(t, s.run(rollBack), "its database URL has changed")
+	assert.Zero(t, s.writes)
 }
 
 func (s *simulator) testBlocked(t *testing.T) {

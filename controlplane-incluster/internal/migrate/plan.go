@@ -5,6 +5,7 @@ package migrate
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -92,7 +93,7 @@ func (m *Migration) observeClusters(ctx context.Context) (planner.Objects, error
 		}
 		seen[namespace] = true
 		children, err := m.list(ctx, []planner.Kind{
-			planner.Secret, planner.Service, planner.StatefulSet, planner.CronJob, planner.Claim,
+			planner.Secret, planner.ConfigMap, planner.Service, planner.StatefulSet, planner.CronJob, planner.Claim,
 		}, client.InNamespace(namespace))
 		if err != nil {
 			return nil, err
@@ -128,7 +129,8 @@ func summarize(c *planner.Cluster) (kind, downtime, backup string) {
 	switch {
 	case c.HasEtcd():
 		return "hosted, etcd", "about one minute, plus the time to attach volumes and copy the database twice",
-			"apply saves an etcd snapshot in PersistentVolumeClaim " + c.SnapshotName()
+			fmt.Sprintf("apply saves an etcd snapshot in a new PersistentVolumeClaim %s of %s", c.SnapshotName(),
+				c.SnapshotClaim().Spec.Resources.Requests.Storage())
 	case c.Hosted != nil && c.Hosted.K0s != nil:
 		return "hosted, kine", "about one minute",
 			"the data stays in its database; back it up first, for example with pg_dump or mysqldump"

@@ -58,7 +58,14 @@ func TestPlan_ReportsBlockers(t *testing.T) {
 		"no Cluster refers":             {"kind: K0sControlPlane, name: machines", "kind: K0sControlPlane, name: other"},
 		"an earlier installation":       {"etcd-0, labels: {", "etcd-0, labels: {k0smotron.io/role: etcd, "},
 		"would restart it":              {"name: old-manager", "name: old-manager, ownerReferences: [{kind: Operator}]"},
-		"no Deployment serves":          {"selector: {app: old}", "selector: {app: other}"},
+		"etcd-2: it is missing":         {"etcd-data-kmc-hosted-etcd-2", "other"},
+		"ConfigMap files":               {"metadata: {name: files}", "metadata: {name: other}"},
+		"which is ReadWriteOnce":        {"configMap: {name: files}", "persistentVolumeClaim: {claimName: etcd-data-kmc-hosted-etcd-0}"},
+		"default/hosted.*podCIDR": {
+			"spec: {controlPlaneRef", "spec: {clusterNetwork: {pods: {cidrBlocks: [10.244.0.0/16]}}, controlPlaneRef",
+			"replicas: 3, external", "k0sConfig: {spec: {network: {podCIDR: 10.1.0.0/16}}}, external",
+		},
+		"no Deployment serves": {"selector: {app: old}", "selector: {app: other}"},
 	} {
 		plan := planner.New(planner.Input{Objects: offlineObjects(t, replacement...), Components: components})
 		if !plan.Blocked() {
@@ -68,6 +75,12 @@ func TestPlan_ReportsBlockers(t *testing.T) {
 		assert.Regexp(t, "Blocker: .*"+want, printed(plan))
 	}
 	assert.Contains(t, printed(planner.New(planner.Input{Objects: offlineObjects(t)})), "all three providers")
+}
+
+func TestPlan_WarnsAboutGitOps(t *testing.T) {
+	t.Parallel()
+	objects := offlineObjects(t, "name: old-manager", "name: old-manager, labels: {kustomize.toolkit.fluxcd.io/name: a}")
+	assert.Regexp(t, "Warning: .*another tool manages it", printed(planner.New(planner.Input{Objects: objects})))
 }
 
 func TestPlan_KeepsSSHProviderAndUpdatesInventory(t *testing.T) {
@@ -94,6 +107,8 @@ func TestPlan_RejectsRollbackOfChangedControlPlanes(t *testing.T) {
 		"the old pods":      {"name: standalone, finalizers", "name: other, finalizers"},
 		"other Machines":    {"cluster.x-k8s.io/control-plane", "worker"},
 		"encrypts Secrets":  {"k0sConfigSpec: {}", "secretsEncryption: {keyGeneration: 1}"},
+		"provider-config":   {"k0sConfigSpec: {}", "k0sConfigSpec: {k0s: {encryption-provider-config: /a}}"},
+		"another kine":      {"k0sConfigSpec: {}", "k0sConfigSpec: {kineDataSourceSecret: {name: a}}"},
 		"was created after": {"name: machines, finalizers", "name: other, finalizers"},
 		"was deleted after": {"name: machines, finalizers", "name: other, finalizers"},
 	} {
@@ -109,9 +124,9 @@ func TestRecords(t *testing.T) {
 		t,
 		progressFormat,
 		progress{
-			ManagementCluster: "uid",
-			Steps:             map[string]string{stepPause: done, stepRelax: started},
-			StoppedGeneration: 2,
+			ManagementCluster:  "uid",
+			Steps:              map[string]string{stepPause: done, stepRelax: started},
+			StoppedGenerations: map[string]int64{"a/b": 2},
 		},
 	)
 }

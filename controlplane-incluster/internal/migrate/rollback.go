@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/migrate/planner"
@@ -38,7 +39,7 @@ func (m *Migration) Rollback(ctx context.Context, discardWrites []string) error 
 	if err := m.run(ctx, m.rollbackSteps()); err != nil {
 		return fmt.Errorf("%w\nRun rollback with the same --dir to resume", err)
 	}
-	m.printf("The rollback is complete.")
+	m.printf("The rollback is complete. Replace any kubeconfig of a hosted cluster that you fetched after the migration.")
 	for _, name := range m.divergedClusters() {
 		m.printf("Reboot the workers of %s, because their caches are newer than the old etcd.", name)
 	}
@@ -57,6 +58,11 @@ func (m *Migration) divergedClusters() []string {
 }
 
 func (m *Migration) checkRollback(ctx context.Context, discardWrites []string) error {
+	if m.hasStarted(stepConvert) {
+		if err := m.each(ctx, m.plan.OldData(), m.checkOldData); err != nil {
+			return fmt.Errorf("cannot roll back: %w", err)
+		}
+	}
 	if m.progress.Steps[stepRollback] == done || !m.hasStarted(stepInstall) {
 		return nil
 	}
@@ -67,10 +73,40 @@ func (m *Migration) checkRollback(ctx context.Context, discardWrites []string) e
 	if err := m.plan.CheckRevertible(live); err != nil {
 		return fmt.Errorf("cannot roll back: %w", err)
 	}
+	if err := m.noteEarlyStarts(ctx); err != nil {
+		return err
+	}
 	diverged := m.divergedClusters()
 	if slices.ContainsFunc(diverged, func(name string) bool { return !slices.Contains(discardWrites, name) }) {
 		return fmt.Errorf("a rollback deletes the new etcd volumes of %[1]s and loses every write since the migration; "+
 			"to accept that, back up these clusters and add --discard-writes=%[1]s", strings.Join(diverged, ","))
+	}
+	return nil
+}
+
+func (m *Migration) checkOldData(ctx context.Context, saved planner.Object) error {
+	live, err := m.get(ctx, saved)
+	if apierrors.IsNotFound(err) {
+		live = nil
+	} else if err != nil {
+		return err
+	}
+	if err := planner.CheckOldData(saved, live); err != nil {
+		return permanentError{err}
+	}
+	return nil
+}
+
+// noteEarlyStarts treats a control plane that a user has unpaused like one that the migration has started.
+func (m *Migration) noteEarlyStarts(ctx context.Context) error {
+	for _, c := range m.plan.Clusters {
+		running, err := m.providerStarted(ctx, c)
+		if err != nil {
+			return err
+		}
+		if running {
+			m.progress.Steps[stepStart(c)] = started
+		}
 	}
 	return nil
 }
@@ -117,7 +153,7 @@ func (m *Migration) deleteChildren(ctx context.Context, c *planner.Cluster) erro
 	isChild := func(object planner.Object) bool {
 		name := object.GetName()
 		saved := m.plan.Objects.Like(object)
-		return (saved == nil || c.Hosted != nil && saved == c.Hosted.EtcdServer) &&
+		return (saved == nil || c.Hosted != nil && slices.Contains(c.Hosted.EtcdServer, saved)) &&
 			(object.GetLabels()[contract.RoleLabel] != "" ||
 				name == contract.JoinInfoName(c.Name) || name == contract.RecoverySecretName(c.Name))
 	}
@@ -140,8 +176,8 @@ func (m *Migration) deleteChildren(ctx context.Context, c *planner.Cluster) erro
 func (m *Migration) restoreObjects(ctx context.Context) error {
 	var deleted planner.Objects
 	for _, c := range m.plan.Clusters {
-		if c.HasEtcd() && c.Hosted.EtcdServer != nil {
-			deleted = append(deleted, c.Hosted.EtcdServer)
+		if c.HasEtcd() {
+			deleted = append(deleted, c.Hosted.EtcdServer...)
 		}
 	}
 	if err := m.each(ctx, deleted, m.put); err != nil {

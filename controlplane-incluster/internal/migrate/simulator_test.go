@@ -23,8 +23,10 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/migrate/planner"
 	"github.com/k0smotron/k0smotron/shared/identity"
+	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -139,11 +141,20 @@ func (s *simulator) react() {
 			s.patch(claim, `{"metadata":{"finalizers":null}}`)
 		}
 	}
+	s.runProviders(running)
+}
+
+func (s *simulator) runProviders(running map[string]bool) {
 	for _, cluster := range s.list(planner.CAPICluster) {
-		if spec := planner.As[clusterv1.Cluster](cluster).Spec; running["new-manager"] && spec.Paused == nil {
+		spec := planner.As[clusterv1.Cluster](cluster).Spec
+		if !running["new-manager"] || spec.Paused != nil {
+			continue
+		}
+		ref := spec.ControlPlaneRef
+		controlPlane := s.find(planner.Kind(ref.Kind+".v1beta2."+ref.APIGroup), ref.Name)
+		if _, paused := controlPlane.GetAnnotations()[clusterv1.PausedAnnotation]; !paused {
 			require.False(s.t, running["kmc-"+cluster.GetName()], "the old API servers still run")
-			ref := spec.ControlPlaneRef
-			s.runProvider(s.find(planner.Kind(ref.Kind+".v1beta2."+ref.APIGroup), ref.Name))
+			s.runProvider(controlPlane)
 		}
 	}
 }
@@ -193,6 +204,11 @@ func (s *simulator) runProvider(controlPlane planner.Object) {
 	name := controlPlane.GetName()
 	if identity.Annotated(controlPlane).Initialized() {
 		return
+	}
+	if name == "standalone" {
+		location := instance.Hash(k0sconfig.Database("postgres://db/standalone"))
+		require.Equal(s.t, instance.AdoptionToken(location, ""), controlPlane.GetAnnotations()["k0smotron.io/adopt-database"],
+			"the provider rejects a database that contains data")
 	}
 	if name == "hosted" {
 		require.Equal(s.t, planner.FinalSnapshot, planner.Text(controlPlane, "spec", "restoreFrom", "snapshot"))

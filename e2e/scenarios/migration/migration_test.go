@@ -48,10 +48,21 @@ func TestMigration(t *testing.T) {
 	step("RollOutMachines", f.rollOutMachines)
 }
 
-// workload retries kubectl with the kubeconfig that upstream issued, which must keep working.
+// kubeconfig returns the path of the kubeconfig that upstream issued, which must keep working.
+func (f fixture) kubeconfig(c framework.Cluster) string {
+	return filepath.Join(f.dir, c.Name+".kubeconfig")
+}
+
+func (f fixture) saveKubeconfig(t *testing.T, c framework.Cluster) {
+	kubeconfig, err := f.Clusterctl(t.Context(), "get", "kubeconfig", c.Name)
+	require.NoError(t, err)
+	require.NoError(t, layout.Write(f.kubeconfig(c), []byte(kubeconfig), 0o600))
+}
+
+// workload runs kubectl in a workload cluster until it succeeds.
 func (f fixture) workload(t *testing.T, c framework.Cluster, args ...string) (output string) {
 	paths := f.Paths
-	paths.SecondKubeconfig = filepath.Join(f.dir, c.Name+".kubeconfig")
+	paths.SecondKubeconfig = f.kubeconfig(c)
 	framework.Eventually(t, timeout, func() (err error) {
 		output, err = mgmt.Kubectl(t.Context(), paths, args...)
 		return err
@@ -67,9 +78,7 @@ func (f fixture) createClusters(t *testing.T) {
 	require.NoError(t, mgmt.Apply(t.Context(), f.Paths, f.upstreamManifests(t)))
 	for _, c := range f.clusters() {
 		f.waitFor(t, "machinedeployment/"+c.Name+"-workers", "jsonpath={.status.readyReplicas}=1")
-		kubeconfig, err := f.Clusterctl(t.Context(), "get", "kubeconfig", c.Name)
-		require.NoError(t, err)
-		require.NoError(t, layout.Write(filepath.Join(f.dir, c.Name+".kubeconfig"), []byte(kubeconfig), 0o600))
+		f.saveKubeconfig(t, c)
 		f.workload(t, c, "apply", "--filename=../hosted/testdata/workload.yaml")
 		f.workload(t, c, "rollout", "status", "deployment/hello", "--timeout=1m")
 	}
@@ -131,7 +140,7 @@ func (f fixture) rollBack(t *testing.T) {
 		return f.Kubectl(t, "get", "machines", "-o", "jsonpath={.items[*].metadata.uid}") +
 			f.workload(t, f.hosted, "get", "deployment/hello", "-o", "jsonpath={.metadata.uid}")
 	}
-	before, kine, onMachines := uids(), f.kine.StartWriter(t), f.machines.StartWriter(t)
+	before, kine, onMachines := uids(), framework.StartWriterWith(t, f.kubeconfig(f.kine)), f.machines.StartWriter(t)
 	require.Error(t, f.command(t, "rollback", "--dir=first").Run(), "losing writes requires a confirmation")
 	require.NoError(t, f.command(t, "rollback", "--dir=first", "--discard-writes=default/old-hosted").Run())
 	worker := f.hosted.Machine(t)

@@ -61,6 +61,9 @@ func (f fixture) clusters() []framework.Cluster { return []framework.Cluster{f.h
 func (f fixture) installClusterAPI(t *testing.T) {
 	f.InstallClusterAPI(t)
 	f.AddDisks(t, slices.Repeat(f.Nodes, 10)...)
+	for volume := range strings.FieldsSeq(f.Kubectl(t, "get", "pv", "-o", "name")) { // The snapshots need a larger disk.
+		f.Kubectl(t, "patch", volume, `--patch={"spec":{"capacity":{"storage":"10Gi"}}}`)
+	}
 }
 
 func (f fixture) installUpstream(t *testing.T) {
@@ -108,9 +111,11 @@ func (f fixture) createKine(t *testing.T, database *framework.Database) {
 	source, _, _ := strings.Cut(database.Source, "?")
 	require.NoError(t, mgmt.Apply(t.Context(), f.Paths, f.kine.Manifests(t,
 		framework.Remove("MachineDeployment"), framework.Remove("K0sWorkerConfigTemplate"),
-		framework.Patch("K0smotronControlPlane", `{spec: {version: v1.36.3+k0s.2, image: null, service: {type: NodePort},
+		framework.Patch("K0smotronControlPlane", `{spec: {version: v1.36.3+k0s.2, image: null,
+			service: {type: NodePort, apiPort: 30043, konnectivityPort: 30032},
 			storage: {type: kine, etcd: null, kine: {dataSourceURL: "`+source+`?sslmode=require"}}}}`))))
 	f.waitFor(t, "k0smotroncontrolplane/old-kine", "condition=Available")
+	f.saveKubeconfig(t, f.kine)
 }
 
 // skipVersionCheck lets workers use the version that kubelets report, although the control plane specifies a build.

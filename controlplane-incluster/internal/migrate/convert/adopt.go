@@ -36,11 +36,16 @@ type MachinesInput struct {
 func AdoptMachines(in MachinesInput) (changed []*unstructured.Unstructured, findings []Finding) {
 	c := conversionOf(in.ControlPlane)
 	replicas := cmp.Or(c.at("spec.replicas").text(), "1")
-	if current := c.at("status.upToDateReplicas").
-		text(); current != replicas ||
-		strconv.Itoa(len(in.Machines)) != replicas {
+	current := c.at("status.upToDateReplicas").text()
+	if current != replicas || strconv.Itoa(len(in.Machines)) != replicas {
 		c.block(c.at("spec.replicas"), "is %s, but there are %d Machines, of which %s are up to date; wait until scaling "+
 			"and rollouts have finished", replicas, len(in.Machines), cmp.Or(current, "0"))
+	}
+	available := slices.ContainsFunc(c.at("status.conditions").items(), func(condition tree) bool {
+		return condition.at("type").text() == clusterv1.AvailableCondition && condition.at("status").text() == "True"
+	})
+	if ready := cmp.Or(c.at("status.readyReplicas").text(), "0"); ready != replicas || !available {
+		c.block(c.tree, "must be Available with all controllers ready (%s of %s are); wait, or repair it", ready, replicas)
 	}
 	for _, machine := range in.Machines {
 		findings = append(findings, in.checkMachine(machine)...)

@@ -21,8 +21,9 @@ func machinesInput(t *testing.T, replacements ...string) convert.MachinesInput {
 		return []*unstructured.Unstructured{parse(t, strings.NewReplacer(replacements...).Replace(text))}
 	}
 	return convert.MachinesInput{
-		Cluster:      objects("{kind: Cluster, metadata: {uid: a}, spec: {clusterNetwork: {pods: {cidrBlocks: [10.1.0.0/16]}}}}")[0],
-		ControlPlane: objects("{kind: K0sControlPlane, metadata: {uid: b}, spec: {replicas: 1}, status: {upToDateReplicas: 1}}")[0],
+		Cluster: objects("{kind: Cluster, metadata: {uid: a}, spec: {clusterNetwork: {pods: {cidrBlocks: [10.1.0.0/16]}}}}")[0],
+		ControlPlane: objects(`{kind: K0sControlPlane, metadata: {uid: b}, spec: {replicas: 1},
+  status: {upToDateReplicas: 1, readyReplicas: 1, conditions: [{type: Available, status: "True"}]}}`)[0],
 		Machines: objects(`{kind: Machine, status: {initialization: {infrastructureProvisioned: true}},
   metadata: {name: m, annotations: {pre-terminate.delete.hook.machine.cluster.x-k8s.io/kcp-cleanup: "", own: a}},
   spec: {bootstrap: {configRef: {name: m}}, infrastructureRef: {name: m}}}`),
@@ -50,6 +51,8 @@ func TestAdoptMachines_ReportsBlockers(t *testing.T) {
 	for want, replacement := range map[string][]string{
 		"of which 0 are up to date":          {"upToDateReplicas: 1", "upToDateReplicas: 0"},
 		"is 3, but there are 1":              {"eplicas: 1", "eplicas: 3"},
+		"(0 of 1 are)":                       {"readyReplicas: 1", "readyReplicas: 0"},
+		"must be Available":                  {"True", "False"},
 		"is being deleted":                   {"annotations:", "deletionTimestamp: '2026-01-01T00:00:00Z', annotations:"},
 		"is not provisioned":                 {"Provisioned: true", "Provisioned: false"},
 		"cannot be identified":               {"configRef: {name: m}", "dataSecretName: a"},

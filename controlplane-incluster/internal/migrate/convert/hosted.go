@@ -194,7 +194,7 @@ func (c *conversion) etcd(spec tree) {
 	}
 	image := settings.at("image")
 	c.setDefault(image, "quay.io/k0sproject/etcd:v3.7.1")
-	if etcd.CheckImage(image.text()) != nil {
+	if etcd.CheckImage(image.text()) != nil && (!c.live || c.isTemplate()) { // A running etcd must be upgraded first.
 		c.warn(image, "%s was replaced by %s because etcd 3.6 or later is required; change the registry if you use a "+
 			"mirror", image.text(), etcd.Image)
 		image.set(etcd.Image)

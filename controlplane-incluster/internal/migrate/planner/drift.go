@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
+
+	"github.com/k0smotron/k0smotron/shared/encryption"
 )
 
 // CheckUnchanged returns an error if writing the plan would miss an object or overwrite a change that was made after the
@@ -72,6 +75,8 @@ func (p *Plan) checkRevertible(c *Cluster, live Objects) error {
 		return fmt.Errorf("%s has another version than before the migration", Describe(now))
 	case encrypts(now):
 		return fmt.Errorf("%s encrypts Secrets with keys that only these providers manage", Describe(now))
+	case storageSettings(now) != storageSettings(c.ControlPlane):
+		return fmt.Errorf("%s has another kine Secret or %s than before the migration", Describe(now), encryption.Flag)
 	case !slices.Equal(controllers(live), controllers(p.Objects)):
 		return fmt.Errorf("%s has other Machines than before the migration", Describe(now))
 	}
@@ -81,4 +86,40 @@ func (p *Plan) checkRevertible(c *Cluster, live Objects) error {
 func encrypts(controlPlane Object) bool {
 	spec, _ := controlPlane.Object["spec"].(map[string]any)
 	return spec["secretsEncryption"] != nil
+}
+
+var encryptionFlag = regexp.MustCompile(encryption.Flag + `[:= ][^\s\]]*`)
+
+// storageSettings summarizes the settings with which a control plane finds and decrypts its data.
+func storageSettings(controlPlane Object) string {
+	return fmt.Sprint(Text(controlPlane, "spec", "storage", "kine", "dataSourceSecretName"),
+		Text(controlPlane, "spec", "k0sConfigSpec", "kineDataSourceSecret", "name"),
+		encryptionFlag.FindAllString(fmt.Sprint(controlPlane.Object["spec"]), -1))
+}
+
+// OldData returns the objects that determine which data the old control planes serve after a rollback.
+func (p *Plan) OldData() Objects {
+	objects := p.Created.Of(Secret)
+	for _, c := range p.Clusters {
+		if c.Hosted != nil {
+			objects = append(objects, c.Hosted.K0s)
+		}
+		if c.HasEtcd() {
+			objects = append(append(objects, c.Hosted.Etcd), c.Hosted.Claims...)
+		}
+	}
+	return objects
+}
+
+// CheckOldData compares an object from [Plan.OldData] with the live object, which is nil if it does not exist.
+func CheckOldData(saved, live Object) error {
+	switch {
+	case KindOf(saved) == Secret:
+		if live != nil && dataSource(live) != dataSource(saved) {
+			return errors.New("its database URL has changed, but the old control plane would use the previous one")
+		}
+	case live == nil || live.GetUID() != saved.GetUID() || live.GetDeletionTimestamp() != nil:
+		return errors.New("it was deleted, so the old control plane cannot start with its data")
+	}
+	return nil
 }

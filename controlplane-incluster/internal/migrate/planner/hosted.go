@@ -4,16 +4,19 @@ package planner
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/migrate/convert"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
@@ -25,9 +28,13 @@ type Hosted struct {
 	Service Object
 	// K0s and Etcd are StatefulSets. Etcd is nil with kine.
 	K0s, Etcd Object
-	// EtcdServer is a Secret whose name the provider uses for other content. It may be nil.
-	EtcdServer Object
+	// Claims are the volumes of Etcd.
+	Claims Objects
+	// EtcdServer contains the Secret whose name the provider uses for other content, if it exists.
+	EtcdServer Objects
 
+	// dataSource is the URL of the kine database.
+	dataSource string
 	// etcdPod is the pod that the provider will run for etcd.
 	etcdPod corev1.PodTemplateSpec
 }
@@ -40,7 +47,8 @@ func (p *Plan) planStandalone(source Object) {
 	c.Findings = findings
 	for _, object := range converted {
 		if p.Objects.Like(object) != nil {
-			c.Findings.blockf(object, "the k0smotron.io Cluster needs this name; move one of them to another namespace")
+			c.Findings.blockf(object, "the k0smotron.io Cluster needs this name; delete one of the two clusters, after "+
+				"moving its workloads")
 		}
 		object.SetFinalizers(nil)
 		if KindOf(object) == CAPICluster {
@@ -56,6 +64,8 @@ func (p *Plan) planStandalone(source Object) {
 func (p *Plan) planHosted(c *Cluster, source Object) {
 	c.Hosted = &Hosted{}
 	delete(c.ControlPlane.Object, "status")
+	// The provider must not take over the Service early, even if a user or a tool unpauses the Cluster.
+	Set(c.ControlPlane, Command, "metadata", "annotations", clusterv1.PausedAnnotation)
 	// Without its manager, the k0smotron.io Cluster would block the deletion of its owner and its namespace.
 	removeFinalizers(p.edit(source))
 	p.edit(source).SetOwnerReferences(nil)
@@ -63,16 +73,28 @@ func (p *Plan) planHosted(c *Cluster, source Object) {
 		return
 	}
 	for _, secret := range p.keys(c) {
-		Set(p.edit(secret), c.Name, "metadata", "labels", clusterv1.ClusterNameLabel)
+		p.planKey(c, p.edit(secret))
 	}
 	p.planService(c, source)
 	if c.Hosted.Etcd != nil {
 		p.planEtcd(c)
 	} else if !c.Findings.Blocked() {
-		p.checkDatabase(c)
+		p.planDatabase(c)
 	}
 	if !c.Findings.Blocked() {
-		checkRendering(c)
+		p.checkRendering(c)
+	}
+}
+
+// planKey adds the Cluster as an owner, because the paused provider cannot protect a Secret from the deletion of the
+// control plane object.
+func (p *Plan) planKey(c *Cluster, secret Object) {
+	Set(secret, c.Name, "metadata", "labels", clusterv1.ClusterNameLabel)
+	cluster := p.Objects.Find(CAPICluster, c.Namespace, c.Name)
+	if cluster != nil && hasUpstreamOwner(secret) && len(Objects{secret}.OwnedBy(cluster)) == 0 {
+		secret.SetOwnerReferences(append(secret.GetOwnerReferences(), metav1.OwnerReference{
+			APIVersion: cluster.GetAPIVersion(), Kind: cluster.GetKind(), Name: c.Name, UID: cluster.GetUID(),
+		}))
 	}
 }
 
@@ -162,7 +184,17 @@ func (p *Plan) planService(c *Cluster, source Object) {
 
 func (p *Plan) planEtcd(c *Cluster) {
 	h := c.Hosted
-	h.EtcdServer = p.Objects.Find(Secret, c.Namespace, c.Name+etcdServerSuffix)
+	if secret := p.Objects.Find(Secret, c.Namespace, c.Name+etcdServerSuffix); secret != nil {
+		h.EtcdServer = Objects{secret}
+	}
+	for ordinal := range Number(h.Etcd, "spec", "replicas") {
+		name := Claim.New(c.Namespace, fmt.Sprintf("etcd-data-%s-%d", h.Etcd.GetName(), ordinal))
+		if claim := p.Objects.Like(name); claim != nil && claim.GetDeletionTimestamp() == nil {
+			h.Claims = append(h.Claims, claim)
+		} else {
+			c.Findings.blockf(name, "it is missing or being deleted, so stopping etcd would lose its data; replace the member")
+		}
+	}
 	// An older etcd could not read the snapshot.
 	for _, container := range As[appsv1.StatefulSet](h.Etcd).Spec.Template.Spec.Containers {
 		if container.Name == "etcd" {
@@ -178,34 +210,24 @@ func (p *Plan) planEtcd(c *Cluster) {
 	}, "spec", "restoreFrom")
 }
 
-func (p *Plan) checkDatabase(c *Cluster) {
+// planDatabase permits the provider to take over the database, unless another cluster has claimed it.
+func (p *Plan) planDatabase(c *Cluster) {
 	name := Secret.New(c.Namespace, Text(c.ControlPlane, "spec", "storage", "kine", "dataSourceSecretName"))
-	found := cmp.Or(p.Created.Like(name), p.Objects.Like(name), name)
-	secret := As[corev1.Secret](found)
-	const key = controlplanev1.KineDataSourceKey
-	if url := cmp.Or(secret.StringData[key], string(secret.Data[key])); url == "" {
-		c.Findings.blockf(found, "the key %s is missing; set it to the URL of the cluster's database", key)
+	secret := cmp.Or(p.Created.Like(name), p.Objects.Like(name), name)
+	url := dataSource(secret)
+	if url == "" {
+		c.Findings.blockf(secret, "the key %s is missing; set it to the URL of the cluster's database",
+			controlplanev1.KineDataSourceKey)
 	} else if err := k0sconfig.CheckShared(url); err != nil {
-		c.Findings.blockf(found, "%v", err)
+		c.Findings.blockf(secret, "%v", err)
 	}
+	c.Hosted.dataSource = url
+	token := instance.AdoptionToken(instance.Hash(k0sconfig.Database(url)), "")
+	Set(c.ControlPlane, token, "metadata", "annotations", controlplanev1.AdoptDatabaseAnnotation)
 }
 
-// checkRendering verifies that the provider will not change the address of the Service.
-func checkRendering(c *Cluster) {
-	spec := As[controlplanev1.K0smotronControlPlane](c.ControlPlane).Spec
-	draft, err := desired.NewDraft(desired.Names{Namespace: c.Namespace, Cluster: c.Name}, spec)
-	if err != nil {
-		c.Findings.blockf(c.ControlPlane, "spec.patches: %v", err)
-		return
-	}
-	c.Hosted.etcdPod = draft.Etcd.Spec.Template
-	live := As[corev1.Service](c.Hosted.Service)
-	for _, name := range []string{desired.PortAPI, desired.PortKonnectivity} {
-		have, want := desired.PortNamed(live, name), desired.PortNamed(draft.Service, name)
-		if live.Spec.Type != draft.Service.Spec.Type || have.Port != want.Port ||
-			want.NodePort != 0 && have.NodePort != want.NodePort {
-			c.Findings.blockf(c.Hosted.Service, "port %s would change from %s %d to %s %d; make spec.service of the control "+
-				"plane match the Service", name, live.Spec.Type, have.Port, draft.Service.Spec.Type, want.Port)
-		}
-	}
+func dataSource(object Object) string {
+	const key = controlplanev1.KineDataSourceKey
+	secret := As[corev1.Secret](object)
+	return cmp.Or(secret.StringData[key], string(secret.Data[key]))
 }

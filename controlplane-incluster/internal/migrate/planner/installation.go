@@ -13,6 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/migrate/convert"
 )
 
 const (
@@ -50,11 +52,8 @@ func WebhookServices(objects Objects) Objects {
 	for _, crd := range upstreamCRDs(objects) {
 		ref, _, _ := unstructured.NestedMap(crd.Object, "spec", "conversion", "webhook", "clientConfig", "service")
 		fields := &unstructured.Unstructured{Object: ref}
-		if service := Service.New(
-			Text(fields, "namespace"),
-			Text(fields, "name"),
-		); ref != nil &&
-			services.Like(service) == nil {
+		service := Service.New(Text(fields, "namespace"), Text(fields, "name"))
+		if ref != nil && services.Like(service) == nil {
 			services = append(services, service)
 		}
 	}
@@ -124,7 +123,20 @@ func (p *Plan) planManagers(name Object) {
 			p.Findings.blockf(manager, "%s %s would restart it; stop that operator and remove the owner reference",
 				owners[0].Kind, owners[0].Name)
 		}
+		p.warnAboutInstaller(manager)
 		p.Upstream.Managers = append(p.Upstream.Managers, Change{Before: manager, After: p.stopped(manager)})
+	}
+}
+
+func (p *Plan) warnAboutInstaller(manager Object) {
+	metadata := labels.Merge(manager.GetLabels(), manager.GetAnnotations())
+	keys := []string{"kustomize.toolkit.fluxcd.io/name", "argocd.argoproj.io/tracking-id", "meta.helm.sh/release-name"}
+	if i := slices.IndexFunc(keys, metadata.Has); i >= 0 {
+		p.Findings = append(p.Findings, convert.Finding{
+			Object: Describe(manager),
+			Message: "another tool manages it (" + keys[i] + ") and would restart the old control planes; remove the old " +
+				"providers from that tool first, without pruning or uninstalling them",
+		})
 	}
 }
 

@@ -39,6 +39,7 @@ const (
 	Pod                  Kind = "Pod.v1."
 	Service              Kind = "Service.v1."
 	Secret               Kind = "Secret.v1."
+	ConfigMap            Kind = "ConfigMap.v1."
 	Claim                Kind = "PersistentVolumeClaim.v1."
 )
 

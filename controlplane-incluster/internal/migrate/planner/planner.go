@@ -68,6 +68,25 @@ func (c *Cluster) Contains(object Object) bool {
 	return object.GetNamespace() == c.Namespace && object.GetLabels()[clusterv1.ClusterNameLabel] == c.Name
 }
 
+// ManifestAdditions returns the values of the control plane that come from the running cluster, so that converting a
+// manifest cannot add them.
+func (c *Cluster) ManifestAdditions() map[string]any {
+	additions := map[string]any{}
+	if c.ControlPlane == nil {
+		return additions
+	}
+	for _, path := range []string{
+		"spec.service.name", "spec.externalAddress", "spec.k0sConfig.spec.api.sans", "spec.storage.etcd.image",
+		"spec.storage.etcd.replicas", "spec.k0sConfigSpec.k0s.spec.storage.etcd.extraArgs.max-learners",
+	} {
+		fields := strings.Split(path, ".")
+		if value, found, _ := unstructured.NestedFieldNoCopy(c.ControlPlane.Object, fields...); found {
+			_ = unstructured.SetNestedField(additions, value, fields...)
+		}
+	}
+	return additions
+}
+
 // Plan describes a migration. Only its findings are complete if it is blocked.
 type Plan struct {
 	Input
@@ -264,7 +283,8 @@ func (p *Plan) keys(c *Cluster) Objects {
 
 // Relevant reports whether a plan needs a built-in object. owners are the custom resources in the same namespace.
 func Relevant(object Object, owners Objects) bool {
-	return hasUpstreamOwner(object) || object.GetLabels()[contract.RoleLabel] != "" ||
+	return KindOf(object) == Claim || hasUpstreamOwner(object) || object.GetLabels()[contract.RoleLabel] != "" ||
+		slices.ContainsFunc(owners, func(owner Object) bool { return mounts(owner, object) }) ||
 		KindOf(object) == Secret && slices.ContainsFunc(owners, func(owner Object) bool {
 			suffix, found := strings.CutPrefix(object.GetName(), owner.GetName())
 			return found && slices.Contains(append(keySuffixes(), etcdServerSuffix), suffix) ||

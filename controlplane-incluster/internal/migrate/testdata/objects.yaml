@@ -1,6 +1,8 @@
 - apiVersion: controlplane.cluster.x-k8s.io/v1beta2
   kind: K0smotronControlPlane
   metadata:
+    annotations:
+      cluster.x-k8s.io/paused: k0smotron-migrate
     finalizers: []
     name: hosted
     namespace: default
@@ -166,11 +168,14 @@
 - - apiVersion: controlplane.cluster.x-k8s.io/v1beta2
     kind: K0smotronControlPlane
     metadata:
+      annotations:
+        cluster.x-k8s.io/paused: k0smotron-migrate
+        k0smotron.io/adopt-database: c9ae806fe6b96f1d
       labels:
         app.kubernetes.io/created-by: k0smotron-migrate
       name: standalone
       namespace: default
-      uid: "27"
+      uid: "30"
     spec:
       externalAddress: standalone.example.org
       image: quay.io/k0sproject/k0s
@@ -179,6 +184,10 @@
           api:
             sans:
             - kmc-standalone-lb.default.svc.cluster.local
+      mounts:
+      - configMap:
+          name: files
+        path: /files
       service:
         apiPort: 30443
         konnectivityPort: 30132

@@ -106,7 +106,7 @@ func (c DatabaseClaim) checkTakeover(owner, namespace string) error {
 	if err != nil {
 		return err
 	}
-	initialized, token := storageID != "", instance.Hash(c.Location+" "+owner)
+	initialized, token := storageID != "", instance.AdoptionToken(c.Location, owner)
 	hasOwnData := initialized && strings.Contains(namespace, storageID)
 	switch {
 	case initialized && !hasOwnData && !strings.HasPrefix(namespace, "k8s:enc:"):
