@@ -197,7 +197,11 @@ func (m *Migration) stopUpstream(ctx context.Context) error {
 func (m *Migration) checkUpstreamStopped(ctx context.Context) error {
 	for _, manager := range originals(m.plan.Upstream.Managers) {
 		if err := m.checkStopped(ctx, manager); err != nil {
-			return fmt.Errorf("%s: %w; if a tool has restarted it, suspend that tool and run rollback", planner.Describe(manager), err)
+			return fmt.Errorf(
+				"%s: %w; if a tool has restarted it, suspend that tool and run rollback",
+				planner.Describe(manager),
+				err,
+			)
 		}
 	}
 	return nil

@@ -44,7 +44,7 @@ type Streams struct {
 // Run runs the command with the arguments that follow its name.
 func Run(ctx context.Context, args []string, streams Streams) error {
 	if len(args) == 0 {
-		return errors.New("a command is required\n\n" + usage)
+		return fmt.Errorf("a command is required\n\n%s", usage)
 	}
 	flags := pflag.NewFlagSet(planner.Command+" "+args[0], pflag.ContinueOnError)
 	flags.SetOutput(streams.Err)

@@ -39,7 +39,7 @@ func (m *Migration) Rollback(ctx context.Context, discardWrites []string) error 
 	if err := m.run(ctx, m.rollbackSteps()); err != nil {
 		return fmt.Errorf("%w\nRun rollback with the same --dir to resume", err)
 	}
-	m.printf("The rollback is complete. Replace any kubeconfig of a hosted cluster that you fetched after the migration.")
+	m.printf("The rollback is complete. Replace the hosted kubeconfigs that you fetched after the migration.")
 	for _, name := range m.divergedClusters() {
 		m.printf("Reboot the workers of %s, because their caches are newer than the old etcd.", name)
 	}

@@ -4,7 +4,7 @@ package convert
 
 import (
 	"cmp"
-	"context"
+	"context" //nolint:depguard // The webhook requires a context, but does not block without a client.
 	"encoding/json"
 	"errors"
 	"slices"
@@ -49,7 +49,10 @@ func (c *conversion) hosted(spec tree) {
 			"metrics move from port 8090 to one authenticated port per component; update your scrape configuration",
 		)
 	}
-	for _, path := range strings.Fields("certificateRefs controlPlaneFlags manifests mounts patches storage.etcd.args topologySpreadConstraints") {
+	for _, path := range []string{
+		"certificateRefs", "controlPlaneFlags", "manifests", "mounts", "patches", "storage.etcd.args",
+		"topologySpreadConstraints",
+	} {
 		if spec.at(path).isEmpty() { // These lists must not be empty.
 			spec.at(path).remove()
 		}
@@ -88,8 +91,9 @@ func (c *conversion) admit(spec tree, version string) {
 		c.warn(spec, "was not validated (%v); check it with kubectl apply --dry-run=server", err)
 		return
 	}
+	ctx := context.Background() //nolint:forbidigo // Offline validation has nothing to cancel.
 	// Whether unsafe patches are allowed depends on the installation.
-	warnings, err := webhook.ControlPlane{AllowUnsafePatches: true}.ValidateCreate(context.Background(), controlPlane)
+	warnings, err := webhook.ControlPlane{AllowUnsafePatches: true}.ValidateCreate(ctx, controlPlane)
 	for _, warning := range warnings {
 		c.warn(c.tree, "%s", warning)
 	}
