@@ -14,10 +14,16 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // k0sManager is the field manager of k0s: the name of its binary.
 const k0sManager = "k0s"
+
+// The admin of the workload cluster can write managedFields, and operations on field sets take quadratic time.
+// maxFieldsSize is in bytes, and maxFieldsDepth is the nesting limit of a k0s configuration.
+const maxFieldsSize, maxFieldsDepth = 256 << 10, 64
 
 // takeSoleOwnership removes k0s as a co-owner of the fields that FieldOwner has applied. k0s creates the object from
 // its configuration file, which contains some of the same values, and never writes it again. While k0s co-owns a field,
@@ -75,13 +81,14 @@ func matchEntry(manager string, operation metav1.ManagedFieldsOperationType) fun
 // subtractFields removes applied from k0sFields, starting at the leaves. k0s must keep a parent that still has
 // children. Otherwise, omitting the parent from an apply would delete those children.
 func subtractFields(k0sFields, applied *fieldpath.Set) *fieldpath.Set {
-	for {
+	for range maxFieldsDepth {
 		shared := k0sFields.Leaves().Intersection(applied)
 		if shared.Empty() {
-			return k0sFields
+			break
 		}
 		k0sFields = k0sFields.Difference(shared)
 	}
+	return k0sFields
 }
 
 // fieldsOf returns the fields that a manager owns, or an empty set if the manager has no entry.
@@ -93,7 +100,11 @@ func fieldsOf(
 	if index < 0 || entries[index].FieldsV1 == nil {
 		return fields, nil
 	}
-	if err := fields.FromJSON(bytes.NewReader(entries[index].FieldsV1.GetRawBytes())); err != nil {
+	raw := entries[index].FieldsV1.GetRawBytes()
+	if len(raw) > maxFieldsSize {
+		return nil, fmt.Errorf("%w: remove the entry of %s from metadata.managedFields", limits.ErrTooLarge, manager)
+	}
+	if err := fields.FromJSON(bytes.NewReader(raw)); err != nil {
 		return nil, fmt.Errorf("reading the fields of %s: %w", manager, err)
 	}
 	return fields, nil

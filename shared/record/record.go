@@ -15,10 +15,15 @@ import (
 	"maps"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // UnreadableReason is the condition reason for an error that wraps ErrUnreadable.
 const UnreadableReason = "UnreadableRecord"
+
+// maxSize limits the decoded size of a record, in bytes.
+const maxSize = 4 << 20
 
 var (
 	// ErrUnreadable is wrapped by every decoding error.
@@ -34,6 +39,9 @@ type Format[T any] struct {
 	Key string
 	// Version is the version that Encode writes and the highest that Decode accepts. It starts at 1.
 	Version int
+	// Trusted disables the limits of Decode, for a file that only its reader writes. Tenants and remote clusters can forge
+	// all other records, and the limits on API responses do not apply to JSON inside a string.
+	Trusted bool
 }
 
 // Encode returns the stored form of value. It panics if T cannot be encoded as a JSON object.
@@ -61,6 +69,9 @@ func (f Format[T]) Decode(text string) (T, error) {
 	if header.Version > f.Version {
 		return zero, fmt.Errorf("%w %s: %w (version %d, supported up to %d); upgrade the provider",
 			ErrUnreadable, f.Key, ErrNewer, header.Version, f.Version)
+	}
+	if err == nil && !f.Trusted {
+		err = limits.CheckJSON([]byte(text), maxSize)
 	}
 	if err != nil || header.Version < 1 || json.Unmarshal([]byte(text), &value) != nil {
 		return zero, fmt.Errorf("%w %s: it is malformed; restore its previous value", ErrUnreadable, f.Key)

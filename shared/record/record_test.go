@@ -52,3 +52,17 @@ func TestSet_DoesNotModifySharedAnnotations(t *testing.T) {
 		t.Errorf("the shared map is %v, and the annotations are %v", shared, object.Annotations)
 	}
 }
+
+func TestDecode_RejectsExpensiveRecords(t *testing.T) {
+	for name, text := range map[string]string{
+		"Quantity":   `{"v":1,"template":{"spec":{"overhead":{"cpu":"1e-2000000000"}}}}`,
+		"EmptyItems": `{"v":1,"entries":[` + strings.Repeat("{},", 5000) + `{}]}`,
+	} {
+		if _, err := format.Decode(text); !errors.Is(err, record.ErrUnreadable) {
+			t.Errorf("%s: got %v, want ErrUnreadable", name, err)
+		}
+		if _, err := (record.Format[sample]{Version: 1, Trusted: true}).Decode(text); err != nil {
+			t.Errorf("%s: a trusted record was rejected: %v", name, err)
+		}
+	}
+}

@@ -76,6 +76,7 @@ func TestDirect_RejectsHostileResponses(t *testing.T) {
 		"Compressed": {status: 200, header: "Content-Encoding", value: "gzip", body: large, want: tooLarge},
 		"EmptyItems": {status: 200, body: list + strings.Repeat("{},", 20_000) + "{}]}", want: tooLarge},
 		"LongError":  {status: 500, body: large[:1<<20], want: tooLarge},
+		"LongHeader": {status: 200, header: "A", value: large[:128<<10], body: list + "]}"},
 		"Redirect":   {status: 302, header: "Location", value: "http://127.0.0.1:1", want: "redirect"},
 		"YAML":       {status: 200, header: "Content-Type", value: "application/yaml", body: testenv.YAMLBomb(), want: "json"},
 	} {

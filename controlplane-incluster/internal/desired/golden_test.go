@@ -195,3 +195,25 @@ func TestPods_HaveRequestsAndLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestPods_HaveNoTokenAndSeparateServiceAccounts(t *testing.T) {
+	t.Parallel()
+	in := readInput(t, "long-name")
+	spec := in.ControlPlane.Spec
+	revision, _ := in.revision(t)
+	require.Equal(t, "cats", revision.Template.Spec.ServiceAccountName)
+	builder := jobs.New(desired.Etcd{Names: in.names(), Pods: spec.PodSettings}, provider, spec.Jobs)
+	builder.K0s = revision.Template
+	jobPods := []corev1.PodTemplateSpec{
+		builder.Backup(jobs.Backup{Settings: spec.Backup}).Spec.Template,
+		builder.Check("", spec.Backup.SnapshotLocation, "dir").Spec.Template,
+		builder.Restore(jobs.Restore{From: spec.RestoreFrom}).Spec.Template,
+	}
+	for _, pod := range jobPods {
+		assert.Equal(t, "default", pod.Spec.ServiceAccountName, pod.Labels)
+	}
+	for _, pod := range append(jobPods, builder.K0s, builder.Etcd) {
+		assert.Equal(t, new(false), pod.Spec.AutomountServiceAccountToken, pod.Labels)
+		assert.NotContains(t, pod.Spec.String(), "&ServiceAccountTokenProjection", pod.Labels)
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/identity"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/record"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -135,4 +136,13 @@ func TestRecordedIdentity(t *testing.T) {
 		desired.KeyStorage,
 		"an uninitialized cluster has no storage ID",
 	)
+}
+
+func TestReadRevision_RejectsHugeQuantity(t *testing.T) {
+	t.Parallel()
+	secret, err := (&desired.Revision{Files: map[string][]byte{}}).Secret(tiger)
+	require.NoError(t, err)
+	secret.Data["revision.json"] = []byte(`{"v":1,"template":{"spec":{"overhead":{"cpu":"1e-99999"}}}}`)
+	_, err = desired.ReadRevision(secret)
+	require.ErrorIs(t, err, record.ErrUnreadable)
 }

@@ -36,12 +36,16 @@ func loadBalancerPorts(service *corev1.Service) []int32 {
 	return ports
 }
 
+// maxK3sArgs limits the annotation of a Node, which can come from a remote host, in bytes.
+const maxK3sArgs = 64 << 10
+
 // CheckServiceLB returns an error if k3s's ServiceLB would redirect the management cluster's API port to a LoadBalancer Service
 // with these ports. servers are the control plane Nodes of the management cluster.
 func CheckServiceLB(ports []int32, servers []metav1.PartialObjectMetadata) error {
 	for i := range servers {
 		var args []string
-		if json.Unmarshal([]byte(servers[i].Annotations[k3sArgsAnnotation]), &args) != nil ||
+		text := servers[i].Annotations[k3sArgsAnnotation]
+		if len(text) > maxK3sArgs || json.Unmarshal([]byte(text), &args) != nil ||
 			slices.Contains(flagValues(args, "--disable"), "servicelb") {
 			continue
 		}

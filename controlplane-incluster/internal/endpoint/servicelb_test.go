@@ -3,6 +3,7 @@
 package endpoint_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -27,6 +28,7 @@ func TestCheckServiceLB(t *testing.T) {
 		"KonnectivityPort":  {spec{Type: balancer, KonnectivityPort: 6443}, server, true},
 		"ClusterIP":         {spec{}, server, false},
 		"OtherClass":        {spec{Type: balancer, APIPort: 6443, LoadBalancerClass: "example.org/lb"}, server, false},
+		"TooLarge":          {standard, `["server"` + strings.Repeat(`,""`, 30_000) + "]", false},
 		"NotK3s":            {standard, "", false},
 		"ServiceLBDisabled": {standard, `["server","--disable","traefik,servicelb"]`, false},
 		"TraefikDisabled":   {standard, `["server","--disable","traefik"]`, true},

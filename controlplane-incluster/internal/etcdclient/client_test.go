@@ -5,6 +5,7 @@ package etcdclient_test
 import (
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"strings"
@@ -113,4 +114,32 @@ func TestEtcdClient_ChangesMembersWithoutLosingData(t *testing.T) {
 	listed, err := members[2].Client.MemberList(t.Context())
 	require.NoError(t, err)
 	assert.Len(t, listed.Members, 1)
+}
+
+func TestEtcd_RequiresClientCertificateOfItsCA(t *testing.T) {
+	t.Parallel()
+	member := etcds.StartSingle(t, 32<<20)
+	load := func(m *etcds.Member) *tls.Certificate {
+		pair, err := tls.LoadX509KeyPair(m.PKI+"/client.crt", m.PKI+"/client.key")
+		require.NoError(t, err)
+		return &pair
+	}
+	request := func(certificate *tls.Certificate) error {
+		conn, err := tls.Dial("tcp", strings.TrimPrefix(member.Endpoint, "https://"), &tls.Config{
+			InsecureSkipVerify: true, NextProtos: []string{"h2"},
+			GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return certificate, nil },
+		})
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		require.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+		// With TLS 1.3, only a read reports the rejection of a client certificate.
+		_, _ = fmt.Fprint(conn, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+		_, err = conn.Read(make([]byte, 1))
+		return err
+	}
+	require.NoError(t, request(load(member)))
+	require.Error(t, request(&tls.Certificate{}))
+	require.Error(t, request(load(etcds.New(t, "other", nil))))
 }

@@ -35,7 +35,7 @@ type progress struct {
 }
 
 var (
-	backupFormat   = record.Format[planner.Input]{Key: "backup.json", Version: 1}
+	backupFormat   = record.Format[planner.Input]{Key: "backup.json", Version: 1, Trusted: true}
 	progressFormat = record.Format[progress]{Key: "progress.json", Version: 1}
 )
 

@@ -69,9 +69,15 @@ func TestBackupJob_SeparatesCredentials(t *testing.T) {
 		for _, mount := range container.VolumeMounts {
 			users[mount.Name] = append(users[mount.Name], container.Name)
 		}
+		for _, variable := range container.Env {
+			if from := variable.ValueFrom; from != nil && from.SecretKeyRef != nil {
+				users["environment"] = append(users["environment"], container.Name)
+			}
+		}
 	}
 	assert.Equal(t, []string{steps.ContainerUpload, steps.ContainerMarkVerified}, users["credentials"])
 	assert.Equal(t, []string{steps.ContainerMaintain, steps.ContainerSnapshot}, users["access"])
+	assert.Equal(t, []string{steps.ContainerSnapshot, steps.ContainerUpload, steps.ContainerMarkVerified}, users["environment"])
 	assert.False(t, *spec.AutomountServiceAccountToken)
 }
 

@@ -3,6 +3,7 @@
 package k0snode
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -36,6 +37,7 @@ func TestParseMemberList(t *testing.T) {
 		"FromFuture": {future, pending},
 		"NoJSON":     {withResponse("Error: context deadline exceeded"), pending},
 		"NoMembers":  {withResponse(`{"members":{}}`), pending},
+		"TooLarge":   {withResponse(`{"members":{"m1":"https://` + strings.Repeat("a", 16<<10) + `"}}`), pending},
 		"NoAddress":  {withResponse(`{"members":{"m1":"%"}}`), pending},
 	}
 	for name, tc := range cases {

@@ -213,10 +213,13 @@ func (r Reader) MemberList(ctx context.Context) (MemberList, error) {
 	return parseMemberList(object.GetAnnotations()), nil
 }
 
-// parseMemberList parses the annotations. A response is ignored if it is malformed or newer than the request.
+// maxMemberList limits a response, in bytes. The time to evaluate it is quadratic.
+const maxMemberList = 16 << 10
+
+// parseMemberList parses the annotations. A response is ignored if it is malformed, too large or newer than the request.
 func parseMemberList(data map[string]string) MemberList {
 	list := MemberList{RequestedAt: parseTime(data[requestedKey]), RemoveAddress: limits.Line(data[removeKey])}
-	if parseTime(data[completedKey]).After(list.RequestedAt) {
+	if parseTime(data[completedKey]).After(list.RequestedAt) || len(data[membersKey])+len(data[aliveKey]) > maxMemberList {
 		return list
 	}
 	var response struct {

@@ -5,6 +5,8 @@
 package steps
 
 import (
+	"strings"
+
 	corev1 "k8s.io/api/core/v1"
 
 	backupv1 "github.com/k0smotron/k0smotron/shared/backup/api"
@@ -63,11 +65,21 @@ type Builder struct {
 // Step returns a container that runs a subcommand of the manager binary.
 func (b Builder) Step(command string, mounts []corev1.VolumeMount, args ...string) corev1.Container {
 	return corev1.Container{
-		Name: command, Image: b.Image, Command: []string{"/manager", command}, Args: args, VolumeMounts: mounts,
+		Name: command, Image: b.Image, Command: []string{"/manager", command}, Args: literal(args), VolumeMounts: mounts,
 		Resources: b.stepResources(stepMemory, stepMemoryLimit), SecurityContext: b.Security.DeepCopy(),
 		ImagePullPolicy:          b.PullPolicy,
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 	}
+}
+
+// literal keeps the kubelet from expanding $(NAME). The key prefix and the storage ID come from a snapshot or a workload
+// cluster, and the environment contains the age keys.
+func literal(args []string) []string {
+	escaped := make([]string, len(args))
+	for i, arg := range args {
+		escaped[i] = strings.ReplaceAll(arg, "$", "$$")
+	}
+	return escaped
 }
 
 // Etcdutl returns a container that restores a snapshot with the image of etcd.

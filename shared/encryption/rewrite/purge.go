@@ -72,7 +72,7 @@ func compact(ctx context.Context, member *clientv3.Client) error {
 		_, err = member.Delete(ctx, purgeKey)
 	}
 	if err == nil {
-		_, err = member.Compact(ctx, put.Header.Revision, clientv3.WithCompactPhysical())
+		_, err = member.Compact(ctx, put.Header.GetRevision(), clientv3.WithCompactPhysical())
 	}
 	if err != nil {
 		return fmt.Errorf("compacting: %w", err)

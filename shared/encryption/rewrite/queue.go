@@ -5,6 +5,7 @@ package rewrite
 import (
 	"context"
 	"fmt"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -127,7 +129,7 @@ func (q *Queue) run(ctx context.Context, key client.ObjectKey) {
 	q.mutex.Lock()
 	task := q.tasks[key]
 	q.mutex.Unlock()
-	completed, err := task.Step(ctx)
+	completed, err := stepWithRecovery(ctx, task)
 	if completed {
 		q.events.Normal(ctx, task.ControlPlane, eventSecretsRewritten, "Rewrote all Secrets "+task.Rotation.Description())
 	}
@@ -142,4 +144,16 @@ func (q *Queue) run(ctx context.Context, key client.ObjectKey) {
 	defer q.mutex.Unlock()
 	q.failures.Set(failureKey(task), next, time.Hour)
 	delete(q.tasks, key)
+}
+
+// stepWithRecovery keeps a malformed response of one cluster from crashing the manager. controller-runtime recovers
+// only from panics in a reconcile.
+func stepWithRecovery(ctx context.Context, task Task) (completed bool, err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("internal error: %v", cause)
+			log.FromContext(ctx).Error(err, "Recovered from a panic while rewriting Secrets", "stack", string(debug.Stack()))
+		}
+	}()
+	return task.Step(ctx)
 }

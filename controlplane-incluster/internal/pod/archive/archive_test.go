@@ -194,3 +194,28 @@ func TestConvert_RejectsUnusableArchives(t *testing.T) {
 		assert.ErrorContains(t, err, message)
 	}
 }
+
+func TestConvert_WritesOnlyTheSnapshot(t *testing.T) {
+	t.Parallel()
+	victim := filepath.Join(t.TempDir(), "victim")
+	var packed bytes.Buffer
+	stream := gzip.NewWriter(&packed)
+	entries := tar.NewWriter(stream)
+	for _, header := range []*tar.Header{
+		{Name: victim}, {Name: "../outside"}, {Name: snapshotFile, Typeflag: tar.TypeSymlink, Linkname: victim},
+	} {
+		require.NoError(t, entries.WriteHeader(header))
+	}
+	require.NoError(t, entries.AddFS(backup(t, "3.6.0", [2]string{profile + "36", "-"})))
+	require.NoError(t, entries.Close())
+	require.NoError(t, stream.Close())
+
+	snapshot, err := convert(t, packed.Bytes())
+	require.NoError(t, err)
+	assert.NoFileExists(t, victim)
+	for _, dir := range []string{filepath.Dir(snapshot), filepath.Dir(filepath.Dir(snapshot))} {
+		files, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		assert.Len(t, files, 1, dir)
+	}
+}

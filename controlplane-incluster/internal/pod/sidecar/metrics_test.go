@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 func TestMetricsCommand_ServesOnlyMetricsToKnownClients(t *testing.T) {
@@ -69,6 +70,7 @@ func TestMetricsCommand_ServesOnlyMetricsToKnownClients(t *testing.T) {
 		20*time.Millisecond,
 	)
 
+	testenv.Flood(t, address)
 	assert.Equal(t, "200 /metrics [system:monitoring] []", get(prometheus, "/metrics?a=b", ""))
 	assert.Regexp(t, "^404", get(prometheus, "/debug/pprof/", ""))
 	assert.Regexp(t, "^502", get(prometheus, "/metrics", "redirect"))
