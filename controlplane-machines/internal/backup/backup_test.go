@@ -77,7 +77,11 @@ func TestBackupJob_SeparatesCredentials(t *testing.T) {
 	}
 	assert.Equal(t, []string{steps.ContainerUpload, steps.ContainerMarkVerified}, users["credentials"])
 	assert.Equal(t, []string{steps.ContainerMaintain, steps.ContainerSnapshot}, users["access"])
-	assert.Equal(t, []string{steps.ContainerSnapshot, steps.ContainerUpload, steps.ContainerMarkVerified}, users["environment"])
+	assert.Equal(
+		t,
+		[]string{steps.ContainerSnapshot, steps.ContainerUpload, steps.ContainerMarkVerified},
+		users["environment"],
+	)
 	assert.False(t, *spec.AutomountServiceAccountToken)
 }
 
