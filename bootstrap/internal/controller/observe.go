@@ -109,14 +109,14 @@ func (r *Reconciler) getToken(
 ) (*jointoken.Record, error) {
 	store := r.Tokens
 	store.Reader = reader
-	record, found, err := store.Find(ctx, s.Config)
-	if errors.Is(err, jointoken.ErrNotOwned) || found && record.Role != s.TokenRole() {
+	token, found, err := store.Find(ctx, s.Config)
+	if errors.Is(err, jointoken.ErrNotOwned) || found && token.Role != s.TokenRole() {
 		return nil, decide.NameConflict(s, jointoken.RecordName(s.Config.GetName()))
 	}
 	if err != nil || !found {
 		return nil, err
 	}
-	return &record, nil
+	return &token, nil
 }
 
 func observeInitLock(ctx context.Context, reader client.Reader, s *state.State) {
