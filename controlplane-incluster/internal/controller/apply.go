@@ -121,6 +121,7 @@ func (e *executor) onChange(ctx context.Context, change apply.Change) {
 	e.Events.Observer(e.controlPlane, cmp.Or(e.step.Event.Message, cause))(ctx, change)
 }
 
+//nolint:funlen // One case for each kind of action.
 func (e *executor) executeAction(ctx context.Context) error {
 	switch action := e.action.(type) {
 	case plan.Apply:

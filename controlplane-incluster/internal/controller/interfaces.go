@@ -19,6 +19,8 @@ import (
 )
 
 // WorkloadClusters provides access to the API servers of hosted control planes.
+//
+//nolint:interfacebloat // The methods share one connection per cluster.
 type WorkloadClusters interface {
 	// Latest returns the most recent probe result without blocking, and uses target for future probes.
 	Latest(target prober.Target) state.Probe

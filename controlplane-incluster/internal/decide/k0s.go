@@ -255,11 +255,12 @@ func deploymentEvent(s *state.State, p *plan.Plan, inputs string) plan.Event {
 	case live == nil:
 	case desired.RevisionName(live.Spec.Template.Spec) != revision:
 		cause := "certificates or credentials are being renewed"
-		if keysChanged(s, p) {
+		switch {
+		case keysChanged(s, p):
 			cause = "the encryption keys changed"
-		} else if inputs != runningInputs(s) {
+		case inputs != runningInputs(s):
 			cause = "the spec or a referenced Secret or ConfigMap changed"
-		} else if s.RolloutDue() {
+		case s.RolloutDue():
 			cause = "spec.rollout.after has passed"
 		}
 		return plan.Eventf(
