@@ -63,6 +63,7 @@ func (f *fixture) completeStaging(found snapshots.Record) {
 	}
 	f.updateStatus(pod)
 	f.reconciler.Logs = func(context.Context, client.ObjectKey, *corev1.PodLogOptions) ([]byte, error) {
+		//nolint:contextcheck // The fixture uses the context of the test.
 		return []byte(f.restores().Key.Seal(staged.Report{URL: "https://example.org/copy", Record: found})), nil
 	}
 }
