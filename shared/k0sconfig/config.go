@@ -58,7 +58,7 @@ func Effective(user map[string]any, inputs Inputs) (Config, error) {
 	putNodeMasks(merged, merged)
 	trackRawArgs(merged)
 	return Config{
-		NodeLocal:   nodeLocal(merged),
+		NodeLocal:   withUnknownSections(nodeLocal(merged), merged, inputs.Version),
 		ClusterWide: clusterWide(runtime.DeepCopyJSON(merged)),
 		Ports:       ports,
 	}, nil

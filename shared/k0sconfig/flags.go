@@ -55,8 +55,21 @@ func trackRawArgs(document map[string]any) {
 }
 
 // CheckControllerFlag returns an error if k0s install controller would reject an argument of the form --name[=value].
-// It accepts every argument for a version that is newer than the newest known one.
+// For a release that is newer than the known ones, it accepts unknown flags and components; see [FlagWarnings].
 func CheckControllerFlag(version k0sversion.Version, argument string) error {
+	err := checkFlag(argument)
+	if _, unknown := errors.AsType[unknownNameError](err); unknown && isNewer(version) {
+		return nil
+	}
+	return err
+}
+
+// unknownNameError reports a flag or a component that a later k0s release may have.
+type unknownNameError string
+
+func (e unknownNameError) Error() string { return string(e) }
+
+func checkFlag(argument string) error {
 	flag, value, hasValue := strings.Cut(strings.TrimPrefix(argument, "--"), "=")
 	value = strings.Trim(value, `"'`)
 	switches := strings.Fields(`debug enable-cloud-provider enable-dynamic-config enable-k0s-cloud-provider
@@ -66,14 +79,15 @@ func CheckControllerFlag(version k0sversion.Version, argument string) error {
 		kube-controller-manager-extra-args kubelet-extra-args kubelet-root-dir labels logging profile status-socket taints
 		token-file`)
 	switch {
-	case version.Minor() > newestKnownMinor:
 	case slices.Contains(switches, flag):
 		if _, err := strconv.ParseBool(value); hasValue && err != nil {
 			return errors.New("must be true or false")
 		}
 	case !slices.Contains(options, flag):
-		return errors.New("is not a flag of k0s controller; flags of Kubernetes components belong in extraArgs of the " +
-			"k0s configuration, or in --kubelet-extra-args")
+		return unknownNameError(
+			"is not a flag of k0s controller; flags of Kubernetes components belong in extraArgs of the " +
+				"k0s configuration, or in --kubelet-extra-args",
+		)
 	case !hasValue:
 		return fmt.Errorf("requires a value; write --%s=<value>", flag)
 	case flag == "disable-components" && value != "":
@@ -94,7 +108,7 @@ func checkLogLevels(list string) error {
 	}
 	for pair := range strings.SplitSeq(strings.Trim(list, "[]"), ",") {
 		if component, _, found := strings.Cut(pair, "="); !found || !slices.Contains(known, component) {
-			return errors.New("each item must be component=level, with one of " + strings.Join(known, ", "))
+			return unknownNameError("each item must be component=level, with one of " + strings.Join(known, ", "))
 		}
 	}
 	return nil
@@ -106,7 +120,8 @@ func checkComponents(list string) error {
 		system-rbac update-prober windows-node worker-config`)
 	for component := range strings.SplitSeq(list, ",") {
 		if !slices.Contains(known, component) {
-			return fmt.Errorf("%q is not a k0s component; use one of: %s", component, strings.Join(known, ", "))
+			return unknownNameError(
+				fmt.Sprintf("%q is not a k0s component; use one of: %s", component, strings.Join(known, ", ")))
 		}
 	}
 	return nil

@@ -21,7 +21,11 @@ type rule func(field path, value any) []Problem
 // fields contains the rule for each key of an object.
 type fields map[string]rule
 
-const unknownKey = "is not a valid k0s configuration key"
+const (
+	unknownKey   = "is not a valid k0s configuration key"
+	unknownValue = "is not supported"
+	emptyList    = "is empty"
+)
 
 func invalid(field path, value any, message, fix string) []Problem {
 	return []Problem{{Path: field.String(), Value: formatValue(value), Message: message, Fix: fix}}
@@ -43,12 +47,7 @@ func objectOf(known fields, required ...string) rule {
 			if validate, found := known[child.last()]; found {
 				return validate(child, item)
 			}
-			return invalid(
-				child,
-				nil,
-				unknownKey,
-				"remove it or use one of: "+strings.Join(slices.Sorted(maps.Keys(known)), ", "),
-			)
+			return keyProblem(child, slices.Sorted(maps.Keys(known)))
 		})(field, value)
 		object, isObject := value.(map[string]any)
 		for _, key := range required {
@@ -58,6 +57,15 @@ func objectOf(known fields, required ...string) rule {
 		}
 		return problems
 	}
+}
+
+// keyProblem reports an unknown key. k0s ignores case in its file, so a variant of a known key would bypass validation.
+func keyProblem(field path, known []string) []Problem {
+	message := unknownKey
+	if slices.ContainsFunc(known, func(key string) bool { return strings.EqualFold(key, field.last()) }) {
+		message += " (keys are case-sensitive)"
+	}
+	return invalid(field, nil, message, "remove it or use one of: "+strings.Join(known, ", "))
 }
 
 func mapOf(item rule) rule {
@@ -112,7 +120,7 @@ func setOf(item rule, key ...string) rule {
 func notEmpty(list rule) rule {
 	return func(field path, value any) []Problem {
 		if items, isList := value.([]any); isList && len(items) == 0 {
-			return invalid(field, nil, "is empty", "list at least one value")
+			return invalid(field, nil, emptyList, "list at least one value")
 		}
 		return list(field, value)
 	}

@@ -14,19 +14,21 @@ const (
 	namespace  = "kube-system"
 )
 
-// newestKnownMinor is the k0s version that [specRule] describes. Later versions may have more keys.
-const newestKnownMinor = 36
-
 // fieldProblems validates each field on its own.
 func fieldProblems(document map[string]any, inputs Inputs) []Problem {
+	problems := schemaProblems(document)
+	// A truncated list may hide invalid values behind the unknown ones.
+	if !isNewer(inputs.Version) || len(problems) >= maxProblems {
+		return problems
+	}
+	return slices.DeleteFunc(problems, Problem.mayBeNew)
+}
+
+func schemaProblems(document map[string]any) []Problem {
 	text := anyString()
-	problems := objectOf(fields{
+	return objectOf(fields{
 		"apiVersion": text, "kind": text, "metadata": objectOf(fields{"name": text, "namespace": text}), "spec": specRule(),
 	})(path{}, document)
-	return slices.DeleteFunc(problems, func(problem Problem) bool {
-		return inputs.Version.Minor() > newestKnownMinor && len(at(problem.Path)) > 2 &&
-			(problem.Message == unknownKey || problem.Message == unknownKubeletField)
-	})
 }
 
 // headerProblems checks apiVersion, kind, name and namespace.

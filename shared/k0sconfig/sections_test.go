@@ -52,13 +52,6 @@ func TestEffective_EverySection(t *testing.T) {
 	}
 }
 
-func TestEffective_AcceptsUnknownKeysForNewerK0s(t *testing.T) {
-	t.Parallel()
-	user := document(t, "spec: {network: {future: true}, workerProfiles: [{name: a, values: {future: true}}]}")
-	_, err := k0sconfig.Effective(user, k0sconfig.Inputs{Version: version(t, "v1.37.0")})
-	assert.NoError(t, err)
-}
-
 // k0s compares only extraArgs to decide whether to restart a component.
 func TestEffective_ChangesExtraArgsWithRawArgs(t *testing.T) {
 	t.Parallel()

@@ -25,6 +25,9 @@ const (
 	// ownLease distinguishes the Lease of a Node whose name starts with "k0s-" by its holder, which is the Node's name.
 	ownLease = `request.resource.resource != 'leases' || [object, oldObject].all(o, o == null ||
   !o.metadata.name.startsWith('k0s-') || dyn(o).?spec.?holderIdentity.orValue('') == o.metadata.name)`
+	// untypedLease keeps a Node from labeling its own Lease, which k0s 1.37 would then count as a controller.
+	untypedLease = `request.resource.resource != 'leases' || object == null ||
+  !object.metadata.?labels[?'k0s.k0sproject.io/lease-type'].hasValue()`
 	// commands contains the new and the old autopilot signal without the status, which k0s encodes last. The pattern is
 	// strict because a second command after the status would override the first.
 	commands = `[object, oldObject].map(o, o == null ? '' :
@@ -79,6 +82,7 @@ func Objects() []client.Object {
 		Variables: []admissionv1.Variable{{Name: "commands", Expression: commands}},
 		Validations: []admissionv1.Validation{
 			{Expression: ownLease, Message: "a Node may not write the Lease of a k0s controller"},
+			{Expression: untypedLease, Message: "a Node may not label a Lease as that of a k0s controller"},
 			{Expression: sameCommand, Message: "a Node may change only the status of an autopilot signal"},
 		},
 	}

@@ -54,6 +54,9 @@ func TestObjects_RestrictNodes(t *testing.T) {
 	own := lease.DeepCopy()
 	own.Spec.HolderIdentity = new(own.Name)
 	assert.NoError(t, asNode.Create(ctx, own), "a Node may have a name that starts with k0s-")
+	labeled := own.DeepCopy()
+	labeled.Name, labeled.Labels = "a", map[string]string{"k0s.k0sproject.io/lease-type": "controller"}
+	assert.ErrorContains(t, asNode.Create(ctx, labeled), "may not label")
 	env.Create(t, lease)
 	assert.ErrorContains(t, asNode.Update(ctx, lease), "may not write")
 	assert.ErrorContains(t, asNode.Delete(ctx, lease), "may not write")

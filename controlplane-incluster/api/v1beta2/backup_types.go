@@ -28,9 +28,9 @@ const (
 	NewerSnapshotsIgnore NewerSnapshotsPolicy = "Ignore"
 )
 
-// RestoreSpec identifies the snapshot to restore.
+// RestoreFromSpec identifies the snapshot to restore.
 // +kubebuilder:validation:XValidation:rule="has(self.claimName) != has(self.bucket)",message="restoreFrom must have exactly one of claimName and bucket"
-type RestoreSpec struct {
+type RestoreFromSpec struct {
 	backupv1.SnapshotLocation `json:",inline"`
 
 	// snapshot is the path of the snapshot in the volume or bucket, as shown by kubectl get k0smotronbackups.

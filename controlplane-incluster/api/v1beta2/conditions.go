@@ -72,6 +72,10 @@ const (
 	NotHealthyReason = "NotHealthy"
 	// ComponentFailedReason means that the scheduler or the controller manager has stopped or keeps exiting.
 	ComponentFailedReason = "ComponentFailed"
+	// ConnectedReason means that konnectivity agents are connected, or that none is expected yet.
+	ConnectedReason = "Connected"
+	// NotConnectedReason means that no konnectivity agent has connected in time.
+	NotConnectedReason = "NotConnected"
 	// NotUsedReason means that the component is disabled.
 	NotUsedReason = "NotUsed"
 	// NotIsolatedReason means that an external etcd is healthy, but lets this cluster access the keys of other clusters.

@@ -45,6 +45,7 @@ type K0smotronControlPlaneTemplateSpec struct {
 // +kubebuilder:storageversion
 // +kubebuilder:resource:path=k0smotroncontrolplanetemplates,scope=Namespaced,categories=cluster-api,shortName=k0smcpt
 // +kubebuilder:metadata:labels={"cluster.x-k8s.io/v1beta2=v1beta2","clusterctl.cluster.x-k8s.io="}
+// +kubebuilder:printcolumn:name="ClusterClass",type="string",JSONPath=`.metadata.ownerReferences[?(@.kind=="ClusterClass")].name`,description="ClusterClass the template belongs to"
 // +kubebuilder:printcolumn:name="Age",type="date",JSONPath=".metadata.creationTimestamp",description="Time since creation"
 type K0smotronControlPlaneTemplate struct {
 	metav1.TypeMeta `json:",inline"`

@@ -31,7 +31,7 @@ const (
 // Restore is a request to restore a snapshot. The snapshot is always written to a new volume. In an existing cluster,
 // that volume becomes the survivor of a quorum recovery: the other members are stopped first and keep their data.
 type Restore struct {
-	From controlplanev1.RestoreSpec
+	From controlplanev1.RestoreFromSpec
 	// Target is the member that receives the snapshot. It is nil until its volume exists.
 	Target *state.Member
 }
@@ -47,7 +47,7 @@ func RequestedRestore(s *state.State) *Restore {
 	case s.IsNew() && !s.AnyMember(func(m *state.Member) bool { return m.Volume.HasData() }):
 		restore.From = spec.RestoreFrom // Retained volumes take precedence, because they are newer than any snapshot.
 	case s.Initialized() && spec.Backup.Name() != "":
-		restore.From = controlplanev1.RestoreSpec{SnapshotLocation: spec.Backup.SnapshotLocation, Snapshot: snapshot}
+		restore.From = controlplanev1.RestoreFromSpec{SnapshotLocation: spec.Backup.SnapshotLocation, Snapshot: snapshot}
 	}
 	if restore.From.Snapshot == "" || !snapshots.ValidPath(restore.From.Snapshot) {
 		return nil

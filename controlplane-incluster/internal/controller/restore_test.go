@@ -27,7 +27,7 @@ import (
 )
 
 func fromSnapshot(c *controlplanev1.K0smotronControlPlane) {
-	c.Spec.RestoreFrom = controlplanev1.RestoreSpec{SnapshotLocation: inVolume, Snapshot: "lion/1.db"}
+	c.Spec.RestoreFrom = controlplanev1.RestoreFromSpec{SnapshotLocation: inVolume, Snapshot: "lion/1.db"}
 }
 
 // recordOf returns the identity that is stored in a snapshot of another cluster.
@@ -139,7 +139,7 @@ func TestRestore_CanceledForNewClusterStartsEmpty(t *testing.T) {
 	assert.Empty(t, f.etcdSets())
 	f.reconcile()
 	assert.Zero(t, *f.etcdSet().Spec.Replicas)
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.RestoreFrom = controlplanev1.RestoreSpec{} })
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.RestoreFrom = controlplanev1.RestoreFromSpec{} })
 	f.reconcile()
 	claim := get(f, f.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{})
 	assert.NotNil(t, claim.DeletionTimestamp)

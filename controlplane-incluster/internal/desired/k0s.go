@@ -304,22 +304,31 @@ func (k K0s) container(provider Provider, ports k0sconfig.Ports) corev1.Containe
 		ReadinessProbe:           probe("/readyz", healthPort, 2, 3),
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 		// Keep serving until all nodes have removed this pod from the Service.
-		Lifecycle: &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: 3}}},
-		// k0s needs root and these capabilities to run each component as a separate user.
-		SecurityContext: rootWith(
-			"CHOWN",        // assigns key files to component users
-			"DAC_OVERRIDE", // writes to directories owned by component users
-			"FOWNER",       // resets the modes of their key files at every start
-			"KILL",         // stops components that run as other users
-			"SETGID",       // starts components under their group
-			"SETUID",       // starts components under their user
-		),
+		Lifecycle:       &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: 3}}},
+		SecurityContext: k0sSecurity(ports),
 		VolumeMounts: []corev1.VolumeMount{
 			{Name: volumeData, MountPath: dataDir},
 			{Name: volumeRun, MountPath: runDir},
 			{Name: "tmp", MountPath: "/tmp"},
 		},
 	}
+}
+
+// k0sSecurity returns the privileges that k0s needs to run each component as a separate user.
+func k0sSecurity(ports k0sconfig.Ports) *corev1.SecurityContext {
+	security := rootWith(
+		"CHOWN",        // assigns key files to component users
+		"DAC_OVERRIDE", // writes to directories owned by component users
+		"FOWNER",       // resets the modes of their key files at every start
+		"KILL",         // stops components that run as other users
+		"SETGID",       // starts components under their group
+		"SETUID",       // starts components under their user
+	)
+	// Since 1.37, k0s passes this capability to an API server on a privileged port, and fails without it.
+	if 0 < ports.API && ports.API < 1024 {
+		security.Capabilities.Add = append(security.Capabilities.Add, "NET_BIND_SERVICE")
+	}
+	return security
 }
 
 // args returns the flags for k0s controller, with the user's flags last.

@@ -112,7 +112,7 @@ func (n Names) Snapshots(identity Identity) string {
 }
 
 // Restore is the name of the Job that restores a snapshot into a claim.
-func (n Names) Restore(claim types.UID, from controlplanev1.RestoreSpec) string {
+func (n Names) Restore(claim types.UID, from controlplanev1.RestoreFromSpec) string {
 	key := fmt.Sprint(claim, from.SnapshotLocation, from.Snapshot, from.NewerSnapshots)
 	return n.name(RoleRestore, deploymentNameLimit) + "-" + shortHash([]byte(key))
 }

@@ -38,7 +38,7 @@ func allPods(t *testing.T, spec string, env ...corev1.EnvVar) map[string]corev1.
 		K0s:      revision.Template,
 		Etcd:     set.Spec.Template,
 	}
-	from := controlplanev1.RestoreSpec{SnapshotLocation: settings.Backup.SnapshotLocation}
+	from := controlplanev1.RestoreFromSpec{SnapshotLocation: settings.Backup.SnapshotLocation}
 	return map[string]corev1.PodTemplateSpec{
 		"k0s":    revision.Template,
 		"etcd":   set.Spec.Template,

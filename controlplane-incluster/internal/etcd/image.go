@@ -11,7 +11,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/etcddb"
 )
 
-// Image is the default etcd image. Its version matches the etcd in all supported k0s releases.
+// Image is the default etcd image. Its version matches the etcd in k0s 1.35 and 1.36.
 const Image = etcddb.Image
 
 // minVersion is the first etcd release with all the flags and health endpoints that the provider uses.
@@ -42,6 +42,15 @@ func CheckUpgrade(current, next string) error {
 	case ahead > 1:
 		return fmt.Errorf("etcd must be upgraded one minor version at a time, and v%s is in use; upgrade to v%d.%d first",
 			from, from.Major(), from.Minor()+1)
+	}
+	return nil
+}
+
+// CheckData returns an error if image is too old for a database with the given storage version.
+func CheckData(storageVersion, image string) error {
+	if MinorsAhead(":"+storageVersion, image) < 0 {
+		return fmt.Errorf("%s cannot read data of etcd %.20s; set spec.storage.etcd.image to that minor version",
+			image, storageVersion)
 	}
 	return nil
 }

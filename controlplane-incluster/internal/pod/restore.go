@@ -31,6 +31,7 @@ func installDataCommand(flags *pflag.FlagSet) func(context.Context) error {
 	flags.StringVar(&r.To, "to", "", "Data directory of etcd, which does not exist yet.")
 	flags.StringVar(&r.Storage, "storage", "", "Required UID of the kube-system namespace; empty accepts any UID.")
 	flags.StringVar(&r.Snapshot, "snapshot", "", "Name of the source snapshot.")
+	flags.StringVar(&r.EtcdImage, "etcd-image", "", "Image that will serve the data.")
 	flags.BoolVar(&r.RevokeTokens, "revoke-tokens", false, "Remove all bootstrap tokens from the data.")
 	command.Optional(flags, "revoke-tokens")
 	flags.Int64Var(&r.Quota, "quota", 0, "Quota of etcd on this volume, in bytes.")
@@ -55,6 +56,8 @@ type RestoredData struct {
 	Storage string
 	// Snapshot is the name of the source snapshot.
 	Snapshot string
+	// EtcdImage is the image that will serve the data.
+	EtcdImage string
 	// Quota is the size in bytes above which etcd would reject all writes.
 	Quota int64
 	// RevokeTokens removes the bootstrap tokens before any API server can accept them.
@@ -78,7 +81,7 @@ func (r RestoredData) Install() error {
 	database := filepath.Join(from, "member", "snap", "db")
 	if err := cmp.Or(
 		etcdsnapshot.CheckCluster(database, r.Storage),
-		etcdsnapshot.ViewKeys(database, r.checkSize),
+		etcdsnapshot.ViewKeys(database, r.checkUsable),
 	); err != nil {
 		return err
 	}
@@ -92,6 +95,11 @@ func (r RestoredData) Install() error {
 		return fmt.Errorf("installing the restored data: %w", err)
 	}
 	return errors.Join(os.RemoveAll(r.Staging), etcdsnapshot.SyncDir(filepath.Dir(r.To)))
+}
+
+// checkUsable rejects data that etcd could not serve. etcdutl also restores the snapshots of later etcd versions.
+func (r RestoredData) checkUsable(keys *bbolt.Bucket) error {
+	return errors.Join(etcd.CheckData(etcdsnapshot.StorageVersion(keys.Tx()), r.EtcdImage), r.checkSize(keys))
 }
 
 // checkSize rejects data that would exceed the quota even after defragmentation. The API server could not start.

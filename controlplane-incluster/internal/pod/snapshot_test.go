@@ -80,7 +80,7 @@ func TestInstall_AcceptsOnlyOwnClusterData(t *testing.T) {
 	t.Parallel()
 	member := etcds.StartSingle(t, 32<<20)
 	dir := t.TempDir()
-	quota := int64(1 << 20)
+	quota, image := int64(1<<20), ""
 	restore := func(storage string) error {
 		from := filepath.Join(dir, "restoring", "data")
 		require.NoError(t, os.MkdirAll(filepath.Join(from, "member", "snap"), 0o700))
@@ -91,6 +91,7 @@ func TestInstall_AcceptsOnlyOwnClusterData(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(from, "member", "snap", "db"), content, 0o600))
 		return pod.RestoredData{
 			Staging: filepath.Dir(from), To: filepath.Join(dir, "data"), Storage: storage, Snapshot: "lion/1.db", Quota: quota,
+			EtcdImage: image,
 		}.Install()
 	}
 	require.ErrorContains(t, restore(""), "contains no Kubernetes cluster")
@@ -102,6 +103,9 @@ func TestInstall_AcceptsOnlyOwnClusterData(t *testing.T) {
 	require.ErrorContains(t, restore("uid-of-lion"), "persistence.size to at least 2Gi")
 	assert.NoDirExists(t, filepath.Join(dir, "data"))
 	quota *= 2
+	image = "etcd:v3.5.0"
+	require.ErrorContains(t, restore("uid-of-lion"), "cannot read data of etcd 3.")
+	image = "etcd:v3.7.1"
 	require.NoError(t, restore("uid-of-lion"))
 	assert.NoDirExists(t, filepath.Join(dir, "restoring"))
 	assert.FileExists(t, filepath.Join(dir, "data", "member", "snap", "db"))

@@ -134,13 +134,13 @@ func konnectivityReachable(in input) conditions.Result {
 	}
 	switch agents, endpoint := in.Probe.Health.Agents, in.plan.Endpoint.Endpoint; agents {
 	case health.AgentsConnected, health.AgentsWaiting:
-		return conditions.True(controlplanev1.HealthyReason, "")
+		return conditions.True(controlplanev1.ConnectedReason, "")
 	case health.AgentsDisconnected:
 		message := agents.Message(endpoint.KonnectivityAddress())
 		if endpoint.BehindGateway() {
 			message += "; also check DaemonSet kube-system/k0smotron-node-proxy and EndpointSlice default/kubernetes"
 		}
-		return conditions.False(controlplanev1.NotHealthyReason, message)
+		return conditions.False(controlplanev1.NotConnectedReason, message)
 	case health.AgentsDisabled:
 		return conditions.True(controlplanev1.NotUsedReason, "")
 	default:

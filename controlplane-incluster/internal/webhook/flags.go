@@ -41,3 +41,9 @@ func validateFlags(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorLis
 	}
 	return errs
 }
+
+func unknownSettingWarnings(spec controlplanev1.K0smotronControlPlaneSpec) []string {
+	version, _ := k0sversion.Parse(spec.Version) // effectiveConfig reports an invalid version.
+	return append(k0sconfig.Warnings(version, spec.K0sConfig.Raw, configPath()),
+		k0sconfig.FlagWarnings(version, spec.ControlPlaneFlags, specPath("controlPlaneFlags"))...)
+}

@@ -70,7 +70,7 @@ func (c ControlPlane) checkSettings(
 	}
 	errs = slices.Concat(errs, validateNames(spec), validateMetadata(spec), validateImages(spec), validateAddresses(spec),
 		c.validateRemoteHost(ctx, controlPlane), validateFlags(spec), isolation.Validate(spec.ControlPlaneSettings))
-	warnings = append(warnings, remotehost.Warnings(spec)...)
+	warnings = slices.Concat(warnings, remotehost.Warnings(spec), unknownSettingWarnings(spec))
 	// The name of a control plane can be too long for a Cluster.
 	cluster := strings.TrimRight(controlPlane.Name[:min(len(controlPlane.Name), validation.LabelValueMaxLength)], "-.")
 	names := desired.Names{

@@ -231,3 +231,15 @@ func TestUpdate_ValidatesAgainstRunningVersions(t *testing.T) {
 		})
 	}
 }
+
+func TestValidateCreate_WarnsAboutSettingsOfNewerK0s(t *testing.T) {
+	t.Parallel()
+	c := controlPlane("v1.37.1", "")
+	c.Spec.K0sConfig.Raw = []byte(`{"spec":{"nonsense":1}}`)
+	c.Spec.ControlPlaneFlags = []string{"--future"}
+	warnings, err := webhook.ControlPlane{}.ValidateCreate(t.Context(), c)
+	require.NoError(t, err)
+	require.Len(t, warnings, 2)
+	assert.Contains(t, warnings[0], "spec.nonsense")
+	assert.Contains(t, warnings[1], "controlPlaneFlags[0]")
+}

@@ -86,8 +86,8 @@ const (
 	NearlyFullReason = "NearlyFull"
 	// NotHealthyReason means that a member or component was observed to be unhealthy.
 	NotHealthyReason = "NotHealthy"
-	// ComponentNotRunningReason means that the scheduler or the controller manager has stopped or keeps exiting.
-	ComponentNotRunningReason = "ComponentNotRunning"
+	// ComponentFailedReason means that the scheduler or the controller manager has stopped or keeps exiting.
+	ComponentFailedReason = "ComponentFailed"
 	// HealthUnknownReason means that the health of a member or component cannot be determined.
 	HealthUnknownReason = "HealthUnknown"
 	// WaitingReason means that the controller is waiting for another object or component.
@@ -109,8 +109,8 @@ const (
 	DeletionBlockedReason = "DeletionBlocked"
 	// EndpointChangedReason means that the endpoint in the Cluster differs from the endpoint that the machines use.
 	EndpointChangedReason = "EndpointChanged"
-	// NotReachableReason means that the cluster is running, but the endpoint accepts no new connections.
-	NotReachableReason = "NotReachable"
+	// EndpointUnreachableReason means that the cluster is running, but the endpoint accepts no new connections.
+	EndpointUnreachableReason = "EndpointUnreachable"
 	// ExpiringReason means that a certificate expires soon.
 	ExpiringReason = "Expiring"
 	// NotInstalledReason means that a compatible bootstrap provider is not installed.

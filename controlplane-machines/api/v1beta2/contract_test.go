@@ -61,6 +61,7 @@ func TestTemplateHasNoTopologyFields(t *testing.T) {
 	template := fields["spec.template"]
 	assert.Contains(t, template.Properties, "metadata")
 	assert.NotContains(t, template.Properties["spec"].Properties, "replicas")
+	assert.NotContains(t, template.Properties["spec"].Properties, "restoreFrom")
 	machines := fields["spec.template.spec.machineTemplate"]
 	assert.NotContains(t, machines.Properties, "infrastructureRef")
 	assert.NotContains(t, machines.Properties["spec"].Properties, "infrastructureRef")

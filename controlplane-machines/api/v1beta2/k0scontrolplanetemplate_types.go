@@ -52,6 +52,7 @@ type K0sControlPlaneTemplateMachineTemplate struct {
 }
 
 // K0sControlPlaneTemplateResourceSpec is a K0sControlPlaneSpec without the fields that the topology controller sets.
+// It also omits restoreFrom, which would give every cluster of the class the same CAs.
 type K0sControlPlaneTemplateResourceSpec struct {
 	// version is accepted for compatibility with k0sproject's k0smotron and has no effect. Cluster API overwrites it with
 	// spec.topology.version of the Cluster.
@@ -102,10 +103,6 @@ type K0sControlPlaneTemplateResourceSpec struct {
 	// etcd and controllers that are Nodes. Changing it replaces no Machine.
 	// +optional
 	Backup backupv1.BackupSpec `json:"backup,omitempty,omitzero"`
-
-	// restoreFrom starts a new cluster from a snapshot. It has no effect once the cluster is initialized.
-	// +optional
-	RestoreFrom RestoreFromSpec `json:"restoreFrom,omitempty,omitzero"`
 
 	// jobs configures the pods in the management cluster that take, check and restore snapshots.
 	// +optional

@@ -406,7 +406,6 @@ func (in *K0sControlPlaneTemplateResourceSpec) DeepCopyInto(out *K0sControlPlane
 	in.K0sConfigSpec.DeepCopyInto(&out.K0sConfigSpec)
 	out.SecretsEncryption = in.SecretsEncryption
 	in.Backup.DeepCopyInto(&out.Backup)
-	out.RestoreFrom = in.RestoreFrom
 	in.Jobs.DeepCopyInto(&out.Jobs)
 	out.MachineNaming = in.MachineNaming
 	in.KubeconfigSecretMetadata.DeepCopyInto(&out.KubeconfigSecretMetadata)

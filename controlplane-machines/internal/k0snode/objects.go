@@ -28,6 +28,9 @@ const (
 // LeasePrefix is the name prefix of the controller leases in the kube-node-lease namespace.
 const LeasePrefix = "k0s-ctrl-"
 
+// leaseTypeLabel identifies controller leases since k0s 1.37.
+const leaseTypeLabel = "k0s.k0sproject.io/lease-type"
+
 // etcdMemberKind and controlNodeKind are kinds that k0s writes. Neither is namespaced.
 func etcdMemberKind() schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: "etcd.k0sproject.io", Version: "v1beta1", Kind: "EtcdMember"}

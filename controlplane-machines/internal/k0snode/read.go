@@ -149,8 +149,10 @@ func (r Reader) allLeases(ctx context.Context) ([]Lease, error) {
 	}
 	var leases []Lease
 	for i := range objects.Items {
+		lease := parseLease(&objects.Items[i])
+		isController := objects.Items[i].Labels[leaseTypeLabel] == "controller" || strings.HasPrefix(lease.Name, LeasePrefix)
 		// A Lease that is held under its own name belongs to a Node.
-		if lease := parseLease(&objects.Items[i]); strings.HasPrefix(lease.Name, LeasePrefix) && lease.Holder != lease.Name {
+		if isController && lease.Holder != lease.Name {
 			leases = append(leases, lease)
 		}
 	}

@@ -169,6 +169,16 @@ func TestRead_ListsLeasesWithoutLeaseLabel(t *testing.T) {
 	}
 }
 
+func TestRead_RecognizesLeaseByType(t *testing.T) {
+	t.Parallel()
+	lease := leaseObject("host1", "abc")
+	lease.Labels = map[string]string{"k0s.k0sproject.io/lease-type": "controller"}
+	got, err := (&fakeReader{leases: []coordinationv1.Lease{lease, leaseObject("other", "abc")}}).read(t)
+	require.NoError(t, err)
+	require.Len(t, got.Leases, 1)
+	assert.Equal(t, "host1", got.Leases[0].Name)
+}
+
 func TestReadMissingLease(t *testing.T) {
 	t.Parallel()
 	a := &fakeReader{members: []unstructured.Unstructured{etcdMember("m1", labels(), "True")}}

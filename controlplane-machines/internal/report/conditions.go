@@ -70,7 +70,7 @@ func (in Input) endpointReady() conditions.Result {
 	problem := in.Endpoint
 	if problem.IsZero() && in.ProbeFailure != "" && in.State.Reachable {
 		problem = Problem{
-			Reason:  controlplanev1.NotReachableReason,
+			Reason:  controlplanev1.EndpointUnreachableReason,
 			Message: in.unreachableMessage("check the load balancer, its DNS name and the firewalls"),
 		}
 	}
@@ -193,7 +193,7 @@ func (in Input) etcdClusterHealthy() conditions.Result {
 func (in Input) componentsHealthy() conditions.Result {
 	switch {
 	case in.Components.Failure != "":
-		return conditions.False(controlplanev1.ComponentNotRunningReason, in.Components.Message(
+		return conditions.False(controlplanev1.ComponentFailedReason, in.Components.Message(
 			"run journalctl -u k0scontroller on a controller, and revert any invalid flag in spec.k0sConfigSpec"))
 	case !in.Components.Verified && in.reportsComponentFailure(): // The manager has restarted.
 		return conditions.Unchanged()
@@ -207,7 +207,7 @@ func (in Input) componentsHealthy() conditions.Result {
 
 func (in Input) reportsComponentFailure() bool {
 	reported := conditions.Get(in.ControlPlane, controlplanev1.ControlPlaneComponentsHealthyCondition)
-	return reported != nil && reported.Reason == controlplanev1.ComponentNotRunningReason
+	return reported != nil && reported.Reason == controlplanev1.ComponentFailedReason
 }
 
 // noNodeMessage explains a Ready condition that would otherwise look stuck.

@@ -169,8 +169,12 @@ func (c ControlPlane) ValidateUpdate(
 
 // specWarnings returns the warnings that do not depend on the previous spec.
 func specWarnings(controlPlane *controlplanev1.K0sControlPlane) admission.Warnings {
+	config := controlPlane.Spec.K0sConfigSpec
+	version, _ := k0sversion.Parse(controlPlane.Spec.Version) // parseSpec reports the error.
 	return slices.Concat(
-		konnectivityWarnings(controlPlane), inPlaceWarnings(controlPlane), containerdWarnings(controlPlane.Spec))
+		konnectivityWarnings(controlPlane), inPlaceWarnings(controlPlane), containerdWarnings(controlPlane.Spec),
+		k0sconfig.Warnings(version, config.K0s.Raw, documentPath()),
+		k0sconfig.FlagWarnings(version, config.Args, field.NewPath("spec", "k0sConfigSpec", "args")))
 }
 
 func validateBackup(spec controlplanev1.K0sControlPlaneSpec) field.ErrorList {

@@ -236,3 +236,14 @@ func TestValidate_RejectsOldVersionUnlessUnchanged(t *testing.T) {
 		require.NoError(t, err)
 	}
 }
+
+func TestValidateCreate_WarnsAboutSettingsOfNewerK0s(t *testing.T) {
+	t.Parallel()
+	c := controlPlane("v1.37.1", broken, 1)
+	c.Spec.K0sConfigSpec.Args = append(c.Spec.K0sConfigSpec.Args, "--future")
+	warnings, err := webhook.ControlPlane{}.ValidateCreate(t.Context(), c)
+	require.NoError(t, err)
+	require.Len(t, warnings, 2)
+	assert.Contains(t, warnings[0], "spec.nonsense")
+	assert.Contains(t, warnings[1], "args[0]")
+}

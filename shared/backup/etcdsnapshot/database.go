@@ -68,3 +68,11 @@ func CheckCluster(path, storage string) error {
 			"of this cluster, or create a new hosted Cluster with spec.restoreFrom",
 	)
 }
+
+// StorageVersion returns the etcd version whose format a database has, such as "3.6.0", or "" before etcd 3.6.
+func StorageVersion(tx *bbolt.Tx) string {
+	if meta := tx.Bucket([]byte("meta")); meta != nil {
+		return string(meta.Get([]byte("storageVersion")))
+	}
+	return ""
+}

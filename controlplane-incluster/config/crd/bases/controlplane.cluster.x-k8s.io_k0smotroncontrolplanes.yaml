@@ -34,6 +34,22 @@ spec:
       jsonPath: .status.conditions[?(@.type=='Available')].status
       name: Available
       type: string
+    - description: Desired pods
+      jsonPath: .spec.replicas
+      name: Desired
+      type: integer
+    - description: Current pods
+      jsonPath: .status.replicas
+      name: Current
+      type: integer
+    - description: Ready pods
+      jsonPath: .status.readyReplicas
+      name: Ready
+      type: integer
+    - description: Pods that match the current spec
+      jsonPath: .status.upToDateReplicas
+      name: Up-to-date
+      type: integer
     - description: Running k0s version
       jsonPath: .status.version
       name: Version
@@ -46,21 +62,11 @@ spec:
       jsonPath: .spec.controlPlaneEndpoint.port
       name: Port
       type: integer
-    - description: Desired pods
-      jsonPath: .spec.replicas
-      name: Desired
+    - description: Whether the datastore is healthy
+      jsonPath: .status.conditions[?(@.type=='EtcdClusterHealthy')].status
+      name: Etcd
       priority: 10
-      type: integer
-    - description: Ready pods
-      jsonPath: .status.readyReplicas
-      name: Ready
-      priority: 10
-      type: integer
-    - description: Pods that match the current spec
-      jsonPath: .status.upToDateReplicas
-      name: Up-to-date
-      priority: 10
-      type: integer
+      type: string
     - description: Reconciliation is paused
       jsonPath: .status.conditions[?(@.type=='Paused')].status
       name: Paused

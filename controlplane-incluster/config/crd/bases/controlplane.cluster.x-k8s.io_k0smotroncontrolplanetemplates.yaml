@@ -22,6 +22,10 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
+    - description: ClusterClass the template belongs to
+      jsonPath: .metadata.ownerReferences[?(@.kind=="ClusterClass")].name
+      name: ClusterClass
+      type: string
     - description: Time since creation
       jsonPath: .metadata.creationTimestamp
       name: Age

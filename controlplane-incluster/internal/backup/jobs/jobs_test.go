@@ -33,7 +33,7 @@ func render(t *testing.T, spec string, run jobs.Backup) []corev1.PodTemplateSpec
 	running.K0s, run.Settings = revision.Template, settings.Backup
 	return []corev1.PodTemplateSpec{
 		running.Backup(run).Spec.Template, stopped.Check("", location, "").Spec.Template,
-		stopped.Restore(jobs.Restore{From: controlplanev1.RestoreSpec{SnapshotLocation: location}}).Spec.Template,
+		stopped.Restore(jobs.Restore{From: controlplanev1.RestoreFromSpec{SnapshotLocation: location}}).Spec.Template,
 	}
 }
 

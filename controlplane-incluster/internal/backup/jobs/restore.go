@@ -34,7 +34,7 @@ type Restore struct {
 	// Claim is the UID of the member's PVC.
 	Claim types.UID
 	// From is the snapshot.
-	From controlplanev1.RestoreSpec
+	From controlplanev1.RestoreFromSpec
 	// History, if set, is a location in which a newer snapshot of a Cluster with this name fails the restore.
 	History controlplanev1.SnapshotLocation
 	// Storage is the storage ID that the snapshot must have. It is empty for a new cluster, which accepts any snapshot.
@@ -85,7 +85,8 @@ func (b Builder) Restore(r Restore) *batchv1.Job {
 	)
 	pod.Containers = []corev1.Container{
 		b.shared().Step(steps.ContainerInstall, mounts, "--staging="+stagingPath, "--to="+etcd.DataDir,
-			"--storage="+r.Storage, "--snapshot="+r.From.Snapshot, fmt.Sprintf("--quota=%d", r.Quota)),
+			"--storage="+r.Storage, "--snapshot="+r.From.Snapshot, fmt.Sprintf("--quota=%d", r.Quota),
+			"--etcd-image="+b.shared().EtcdImage),
 	}
 	if r.RevokeTokens {
 		pod.Containers[0].Args = append(pod.Containers[0].Args, "--revoke-tokens")

@@ -21,6 +21,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/shared/backup/etcdsnapshot"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
@@ -61,14 +62,8 @@ type scan struct {
 }
 
 func (a *archive) edit(tx *bbolt.Tx, etcdImage string) error {
-	if version := string(
-		tx.Bucket([]byte("meta")).Get([]byte("storageVersion")),
-	); etcd.MinorsAhead(
-		":"+version,
-		etcdImage,
-	) < 0 {
-		return fmt.Errorf("%s cannot read data of etcd %.20s; set spec.storage.etcd.image to that minor version",
-			etcdImage, version)
+	if err := etcd.CheckData(etcdsnapshot.StorageVersion(tx), etcdImage); err != nil {
+		return err
 	}
 	keys := tx.Bucket([]byte("key"))
 	s := &scan{

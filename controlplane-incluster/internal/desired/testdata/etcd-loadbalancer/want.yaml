@@ -1356,6 +1356,7 @@ spec:
         - --storage=
         - --snapshot=lion/20261220T101500Z-48213.db
         - --quota=0
+        - --etcd-image=quay.io/coreos/etcd:v3.6.14
         command:
         - /manager
         - install-data

@@ -1322,6 +1322,7 @@ spec:
         - --storage=
         - --snapshot=lion/20261220T101500Z-48213.db
         - --quota=0
+        - --etcd-image=registry.example.org/etcd:v3.6.13
         command:
         - /manager
         - install-data
