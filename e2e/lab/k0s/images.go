@@ -3,11 +3,15 @@
 package k0s
 
 import (
+	"context"
+	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/k0smotron/k0smotron/e2e/image"
+	"github.com/k0smotron/k0smotron/e2e/lab/command"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
@@ -79,11 +83,36 @@ func Image(p layout.Paths, binary Binary) image.Image {
 
 // EtcdImage returns the etcd image for hosted control planes.
 func EtcdImage(p layout.Paths) image.Image {
+	return etcdImage(p.Bin("etcd", layout.EtcdVersion, "etcd"), layout.EtcdVersion)
+}
+
+// NextEtcdEnvVar is the environment variable with the path of an etcd binary of the next minor version. Its directory
+// must also contain etcdutl.
+const NextEtcdEnvVar = "ETCD_NEXT_BINARY"
+
+// NextEtcdImage returns the image for [NextEtcdEnvVar], tagged with the version of the binary, if that variable is set.
+func NextEtcdImage(ctx context.Context) (next image.Image, found bool, err error) {
+	binary := os.Getenv(NextEtcdEnvVar)
+	if binary == "" {
+		return image.Image{}, false, nil
+	}
+	var version string
+	output, err := command.Output(ctx, binary, "--version")
+	if err == nil {
+		_, err = fmt.Sscanf(output, "etcd Version: %s", &version)
+	}
+	if err != nil {
+		return image.Image{}, false, fmt.Errorf("getting the version of %s=%s: %w", NextEtcdEnvVar, binary, err)
+	}
+	return etcdImage(binary, "v"+version), true, nil
+}
+
+func etcdImage(binary, version string) image.Image {
 	return image.Image{
-		Name: EtcdImageName + ":" + layout.EtcdVersion, Env: []string{pathEnv}, Dirs: tmpDirs(),
+		Name: EtcdImageName + ":" + version, Env: []string{pathEnv}, Dirs: tmpDirs(),
 		Files: []image.File{
-			{Path: binDir + "etcd", Source: p.Bin("etcd", layout.EtcdVersion, "etcd"), Mode: 0o755},
-			{Path: binDir + "etcdutl", Source: p.Bin("etcd", layout.EtcdVersion, "etcdutl"), Mode: 0o755},
+			{Path: binDir + "etcd", Source: binary, Mode: 0o755},
+			{Path: binDir + "etcdutl", Source: filepath.Join(filepath.Dir(binary), "etcdutl"), Mode: 0o755},
 		},
 	}
 }

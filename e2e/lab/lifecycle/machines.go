@@ -124,6 +124,13 @@ func (l *Lab) checkOrphan(spec process.Spec) error {
 // importK0s imports the k0s and etcd images for hosted control planes.
 func (l *Lab) importK0s(ctx context.Context) (string, error) {
 	required := []image.Image{k0s.EtcdImage(l.Paths)}
+	nextEtcd, found, err := k0s.NextEtcdImage(ctx)
+	if err != nil {
+		return "", err
+	}
+	if found {
+		required = append(required, nextEtcd)
+	}
 	for _, binary := range l.allK0s() {
 		required = append(required, k0s.Image(l.Paths, binary))
 	}

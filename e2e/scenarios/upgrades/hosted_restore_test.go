@@ -21,8 +21,8 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
 )
 
-// TestHostedRollback follows docs/hosted/rollback.md and docs/upgrades/rollback.md. Only its last step needs the previous
-// minor version.
+// TestHostedRollback follows docs/hosted/rollback.md and docs/upgrades/rollback.md. Only its last two steps need other
+// minor versions of k0s and etcd.
 func TestHostedRollback(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
@@ -39,6 +39,7 @@ func TestHostedRollback(t *testing.T) {
 	cluster.Step(t, "RollbackAndUndo", f.rollBackAndUndo)
 	cluster.Step(t, "BadInputs", f.rejectBadInputs)
 	cluster.Step(t, "UpgradeAndBack", f.upgradeAndReturn)
+	cluster.Step(t, "NextEtcd", f.restoreWithNextEtcd)
 }
 
 func (f *hostedRestores) withBucket() framework.Change {
@@ -145,4 +146,36 @@ func (f *hostedRestores) upgradeAndReturn(t *testing.T, cluster framework.Cluste
 	f.waitForRollback(t, cluster, request)
 	cluster.WaitForRelease(t, from, 1, rolloutTimeout)
 	f.expectState(t, old, added)
+}
+
+// restoreWithNextEtcd upgrades etcd under the default k0s release, and restores a snapshot of each etcd version.
+func (f *hostedRestores) restoreWithNextEtcd(t *testing.T, cluster framework.Cluster) {
+	next, found, err := k0s.NextEtcdImage(t.Context())
+	require.NoError(t, err)
+	if !found {
+		t.Skipf("skipped: set %s to an etcd of the next minor version", k0s.NextEtcdEnvVar)
+	}
+	release := framework.Release{Version: lab.K0s().Version}
+	cluster.SetHostedRelease(t, release)
+	lab.Kubectl(t, "wait", "k0smotroncontrolplane", cluster.Name, "--timeout=15m",
+		"--for=jsonpath={.status.version}="+release.Kubernetes())
+	old := f.createNamespace(t)
+	snapshot := cluster.BackUp(t)
+	lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch",
+		`{"spec":{"backup":{"keep":5},"storage":{"etcd":{"image":"`+next.Name+`"}}}}`)
+	members := "--selector=k0smotron.io/role=etcd,cluster.x-k8s.io/cluster-name=" + cluster.Name
+	lab.Kubectl(t, "wait", "statefulset", members, "--timeout=5m",
+		`--for=jsonpath={.spec.template.spec.containers[?(@.name=="etcd")].image}=`+next.Name)
+	rollingOut := framework.Condition{Kind: "K0smotronControlPlane", Name: cluster.Name, Type: "RollingOut"}
+	cluster.WaitForCondition(t, rollingOut.With("True"), time.Minute)
+	cluster.WaitForCondition(t, rollingOut.With("False"), rolloutTimeout)
+	cluster.WaitForAvailable(t, rolloutTimeout)
+	added := f.createNamespace(t)
+
+	request, _ := confirmRestore(t, cluster, snapshot, "")
+	undo := f.waitForRollback(t, cluster, request)
+	f.expectState(t, old, added)
+	request, _ = confirmRestore(t, cluster, undo, "")
+	f.waitForRollback(t, cluster, request)
+	f.expectState(t, added, "")
 }
