@@ -27,6 +27,7 @@ jobs:
     timeout-minutes: 45
     steps:
     - uses: actions/checkout@v5
+      with: {fetch-depth: 0} # verify compares the CRDs with the last release.
     - uses: ./.github/actions/setup
     - run: make test-tools lint vet-darwin verify
   macos:

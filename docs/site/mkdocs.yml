@@ -154,6 +154,7 @@ nav:
   - reference/metrics.md
   - Flags and RBAC: reference/managers.md
   - versions.md
+  - reference/compatibility.md
   - security.md
   - performance.md
   - conformance.md

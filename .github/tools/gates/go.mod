@@ -2,6 +2,7 @@ module github.com/k0smotron/k0smotron/.github/tools/gates
 
 go 1.26.0
 
-require github.com/stretchr/testify v1.12.1
-
-require go.yaml.in/yaml/v3 v3.0.5 // indirect
+require (
+	github.com/stretchr/testify v1.12.1
+	go.yaml.in/yaml/v3 v3.0.5
+)

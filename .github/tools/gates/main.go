@@ -27,6 +27,7 @@ func gates() []gate {
 		{"unfinished work", checkUnfinishedWork},
 		{"quotes in markers", checkMarkers},
 		{"sibling module versions", checkSiblings},
+		{"CRD compatibility", checkCRDs},
 		{"test inputs", checkInputs},
 		{"terminology", checkTerminology},
 		{"shell scripts", checkShell},
