@@ -216,7 +216,7 @@ conformance: lab-check ## Run Cluster API's e2e specs on its Docker provider; FO
 
 .PHONY: kubernetes-conformance
 kubernetes-conformance: lab-check ## Run Kubernetes' conformance specs; accepts CLUSTER=Hosted|Gateway|Machines, FOCUS and RESUME=1.
-	@$(STEP) "Kubernetes conformance" env CONFORMANCE_REPORTS="$$(realpath -m "$(OUT)")/kubernetes-conformance" \
+	@$(STEP) "Kubernetes conformance" env CONFORMANCE_REPORTS="$$(mkdir -p "$(OUT)" && cd "$(OUT)" && pwd)/kubernetes-conformance" \
 	  go test -C e2e -v -count=1 -tags e2e -timeout 0 -run '$(CLUSTER)' ./scenarios/kubernetes
 
 .PHONY: soak
