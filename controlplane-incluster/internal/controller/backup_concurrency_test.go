@@ -56,7 +56,10 @@ func TestBackup_YieldsClaimToRestoreOfAnotherCluster(t *testing.T) {
 	env.Create(t, restore)
 	f.reconcileBackups()
 	f.step(steps.BackupTimeout)
-	f.expect(controlplanev1.ScheduleMissedReason, "restore Job lion-restore needs PersistentVolumeClaim snapshots")
+	f.expect(
+		controlplanev1.ScheduleMissedReason,
+		"restore Job lion-restore has priority for PersistentVolumeClaim snapshots",
+	)
 	assert.Empty(t, f.jobs())
 	env.ChangeStatus(t, restore, func() { restore.Status.Phase = corev1.PodSucceeded })
 	f.runJobs()

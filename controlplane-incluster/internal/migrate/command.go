@@ -51,6 +51,7 @@ func Run(ctx context.Context, args []string, streams Streams) error {
 	var run func(context.Context) error
 	switch args[0] {
 	case "convert":
+		flags.Usage = func() { _, _ = fmt.Fprintln(streams.Err, usage) }
 		run = func(context.Context) error { return convertFiles(flags.Args(), streams) }
 	case "plan", "apply", "rollback":
 		run = clusterCommand(args[0], flags, streams.Out)

@@ -72,6 +72,7 @@ func TestSnapshot_ContainsNoPlainTextAfterAPurge(t *testing.T) {
 	s.AgeKeys = key.String()
 	write(keys.WriteKey, keys.Keys[keys.WriteKey])
 	assert.Equal(t, []bool{false, false, false}, leaks())
+	assertRequiresKey(t, dir, key.String(), other.String())
 
 	stored, err := member.Client.Get(t.Context(), snapshots.RecordKey)
 	require.NoError(t, err)
@@ -86,4 +87,19 @@ func TestSnapshot_ContainsNoPlainTextAfterAPurge(t *testing.T) {
 	sealed.Storage = "another"
 	_, err = sealed.Open(key.String())
 	require.ErrorContains(t, err, "another cluster")
+}
+
+// assertRequiresKey checks that the last snapshot in dir is only listed as readable while its age key is available.
+func assertRequiresKey(t *testing.T, dir, key, other string) {
+	t.Helper()
+	info, err := snapshots.ReadInfo(dir)
+	require.NoError(t, err)
+	volume := snapshots.SealedVolume{Volume: snapshots.Volume(dir), Required: info.AgeKeyID}
+	require.NoError(t, volume.Touch(t.Context(), info.Name+snapshots.VerifiedSuffix))
+	for keys, want := range map[string]bool{key: true, other + "\n" + key: true, other: false, "": false} {
+		volume.Available = snapshots.AgeKeyIDs(keys)
+		readable, err := volume.Readable(t.Context(), info.Name)
+		require.NoError(t, err)
+		assert.Equal(t, want, readable)
+	}
 }

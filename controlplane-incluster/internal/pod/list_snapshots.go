@@ -4,6 +4,7 @@ package pod
 
 import (
 	"context"
+	"os"
 
 	"github.com/spf13/pflag"
 
@@ -15,7 +16,10 @@ func listCommand(flags *pflag.FlagSet) func(context.Context) error {
 	dir := flags.String("dir", "", "Subdirectory to list.")
 	report := flags.String("report", "", "File to which the listing is written for the manager.")
 	return func(ctx context.Context) error {
-		return snapshots.WriteListing(ctx, snapshots.Volume(*volume), *dir, *report)
+		store := snapshots.SealedVolume{
+			Volume: snapshots.Volume(*volume), Available: snapshots.AgeKeyIDs(os.Getenv(snapshots.EnvEncryptionKey)),
+		}
+		return snapshots.WriteListing(ctx, store, *dir, *report)
 	}
 }
 

@@ -96,7 +96,8 @@ func (v *Verifier) Check(ctx context.Context) error {
 			return err
 		}
 	}
-	return snapshots.MarkVerified(ctx, snapshots.Volume(v.Volume), info.Name, v.Retention)
+	volume := snapshots.SealedVolume{Volume: snapshots.Volume(v.Volume), Required: info.AgeKeyID}
+	return snapshots.MarkVerified(ctx, volume, info.Name, v.Retention)
 }
 
 // waitForAPIServer waits until the API server is ready and serves this cluster's data.

@@ -53,6 +53,7 @@ func TestEncryption(t *testing.T) {
 	f.original = f.eventually(t, vaultFingerprint)
 	f.cluster.Step(t, "Enable", func(t *testing.T, _ framework.Cluster) { f.rotate(t, "Enabling encryption", 1) })
 	f.cluster.Step(t, "Rotate", func(t *testing.T, _ framework.Cluster) { f.rotate(t, "Rotating the key", 2) })
+	f.cluster.Step(t, "LostAgeKey", f.loseAgeKey)
 	f.cluster.Step(t, "NamespaceDeleted", f.restore)
 	f.cluster.Step(t, "RollbackWithUnknownKey", f.rollForward)
 	f.cluster.Step(t, "Disable", func(t *testing.T, _ framework.Cluster) {
@@ -155,6 +156,19 @@ func (f *encryptionFixture) rotate(t *testing.T, heading string, generation int)
 	assert.Zero(t, bytes.Count(snapshot, fmt.Appendf(nil, "secretbox:v1:key-%d-", generation-1)))
 	assert.Equal(t, before, f.eventually(t, container), "the pod must not restart")
 	f.eventually(t, "workload logs hello | grep hello")
+}
+
+func (f *encryptionFixture) loseAgeKey(t *testing.T, _ framework.Cluster) {
+	wrong, err := age.GenerateX25519Identity()
+	require.NoError(t, err)
+	f.write(t, "wrong.key", wrong.String())
+	f.sh(t, `kubectl get secret backup-key -o jsonpath={.data.encryption-key} | base64 -d > backup.key
+		use() {
+			kubectl create secret generic backup-key --from-file=encryption-key=$1 --dry-run=client -o yaml | kubectl replace -f -
+			kubectl wait k0smotronbackup/generation-1 "--for=jsonpath={.status.conditions[0].reason}=$2" --timeout=5m
+		}
+		use wrong.key SnapshotUnreadable
+		use backup.key SnapshotVerified`)
 }
 
 func (f *encryptionFixture) restore(t *testing.T, _ framework.Cluster) {

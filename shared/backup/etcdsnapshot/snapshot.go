@@ -139,7 +139,11 @@ func (s *Snapshotter) prepare(ctx context.Context, config clientv3.Config) (snap
 	}
 	info, err := count(ctx, client, 0)
 	info.RecordHash = hashOf(text)
-	return info, err
+	cluster, decodeErr := snapshots.RecordFormat().Decode(text)
+	if len(cluster.Sealed) > 0 {
+		info.AgeKeyID = snapshots.AgeKeyIDs(s.AgeKeys)[0] // The record was sealed with the first key.
+	}
+	return info, errors.Join(err, decodeErr)
 }
 
 // storeRecord returns the text in etcd. It does not rewrite an unchanged record, because a full database rejects writes.

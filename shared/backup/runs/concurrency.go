@@ -66,7 +66,7 @@ func (d *decider) competingRestore() string {
 		node := pod.Spec.NodeName
 		otherNode := node != "" && (len(d.Pods) == 0 || d.Pods[len(d.Pods)-1].Spec.NodeName != node)
 		if otherNode || slices.Contains(d.Claim.Spec.AccessModes, corev1.ReadWriteOncePod) {
-			return "restore Job " + steps.JobOf(&pod).Name + " needs PersistentVolumeClaim " + claim
+			return "restore Job " + steps.JobOf(&pod).Name + " has priority for PersistentVolumeClaim " + claim
 		}
 	}
 	return ""

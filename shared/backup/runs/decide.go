@@ -210,7 +210,7 @@ func (d *decider) retention() snapshots.Retention {
 func (d *decider) abortCause() string {
 	switch run := d.Catalog.Run; {
 	case run.Inputs != d.inputs(run), run.Backup != "" && run.Problem != "" && run.Revision != d.ControlPlane.Revision:
-		return "the backup settings or the control plane changed"
+		return "the backup settings, the pending restores or the control plane changed"
 	case slices.ContainsFunc(d.Pods, steps.Interrupted):
 		return "a node restart interrupted its pod"
 	case d.exceedsShare():

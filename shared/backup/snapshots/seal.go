@@ -4,6 +4,7 @@ package snapshots
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -25,15 +26,32 @@ type AgeKeys struct {
 func ParseAgeKeys(text string) (AgeKeys, error) {
 	// The parser's error may contain the key.
 	if identities, err := age.ParseIdentities(strings.NewReader(strings.TrimSpace(text))); err == nil {
-		switch key := identities[0].(type) {
-		case *age.X25519Identity:
-			return AgeKeys{Recipient: key.Recipient(), Identities: identities}, nil
-		case *age.HybridIdentity:
-			return AgeKeys{Recipient: key.Recipient(), Identities: identities}, nil
+		if recipient := recipientOf(identities[0]); recipient != nil {
+			return AgeKeys{Recipient: recipient, Identities: identities}, nil
 		}
 	}
 	return AgeKeys{}, errors.New(
 		"encryption-key must contain the output of age-keygen: a line that starts with AGE-SECRET-KEY-1")
+}
+
+// AgeKeyIDs returns a hash of the public part of each key in text, or nothing if text is invalid.
+func AgeKeyIDs(text string) []string {
+	keys, _ := ParseAgeKeys(text)
+	ids := make([]string, len(keys.Identities))
+	for i, identity := range keys.Identities {
+		ids[i] = fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, recipientOf(identity))))
+	}
+	return ids
+}
+
+func recipientOf(identity age.Identity) age.Recipient {
+	switch key := identity.(type) {
+	case *age.X25519Identity:
+		return key.Recipient()
+	case *age.HybridIdentity:
+		return key.Recipient()
+	}
+	return nil
 }
 
 // Seal returns a record in which Pairs and Keys are encrypted with the first of ageKeys.

@@ -76,6 +76,8 @@ type Info struct {
 	Keys     int64 `json:"keys"`
 	// RecordHash identifies the [Record] that the snapshot must contain.
 	RecordHash string `json:"recordHash"`
+	// AgeKeyID identifies the age key that encrypts the keys in that record, if any. See [AgeKeyIDs].
+	AgeKeyID string `json:"ageKeyID,omitempty"`
 }
 
 // Write saves the Info in dir for the later containers of the pod.

@@ -75,7 +75,7 @@ func TestFormats(t *testing.T) {
 	testenv.GoldenRecord(
 		t,
 		snapshots.InfoFormat(),
-		snapshots.Info{Name: "tiger/1.db", Size: 1, Revision: 2, Keys: 3, RecordHash: "ab"},
+		snapshots.Info{Name: "tiger/1.db", Size: 1, Revision: 2, Keys: 3, RecordHash: "ab", AgeKeyID: "cd"},
 	)
 	testenv.GoldenRecord(t, snapshots.ListingFormat(),
 		snapshots.Listing{Snapshots: []snapshots.Listed{{File: "1.db", Size: 1, Unreadable: true}}})

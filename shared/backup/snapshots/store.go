@@ -29,7 +29,7 @@ const MaxListed = 50
 type Store interface {
 	// List returns the size in bytes of each file below dir. A missing directory is empty.
 	List(ctx context.Context, dir string) (map[string]int64, error)
-	// Touch creates an empty file.
+	// Touch creates a marker file.
 	Touch(ctx context.Context, name string) error
 	// Remove deletes snapshots and their markers.
 	Remove(ctx context.Context, names []string) error

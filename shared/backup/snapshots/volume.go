@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -75,6 +76,34 @@ func (v Volume) Readable(_ context.Context, name string) (bool, error) {
 		return false, fmt.Errorf("reading the volume: %w", err)
 	}
 	return true, file.Close()
+}
+
+// SealedVolume is a [Volume] whose snapshots can require an age key. The marker of such a snapshot contains the ID of
+// the key, so that a check detects a lost key without reading the snapshot.
+type SealedVolume struct {
+	Volume
+
+	// Required is the key of the snapshot that is being marked, or "". Available are the user's keys.
+	Required  string
+	Available []string
+}
+
+// Touch implements [Store].
+func (v SealedVolume) Touch(_ context.Context, name string) error {
+	//nolint:gosec // The ID is public, and a check can run as another user.
+	return os.WriteFile(filepath.Join(string(v.Volume), name), []byte(v.Required), 0o644)
+}
+
+// Readable implements [Store].
+func (v SealedVolume) Readable(ctx context.Context, name string) (bool, error) {
+	if readable, err := v.Volume.Readable(ctx, name); !readable || err != nil {
+		return false, err
+	}
+	required, err := fs.ReadFile(os.DirFS(string(v.Volume)), name+VerifiedSuffix)
+	if err != nil {
+		return false, fmt.Errorf("reading the volume: %w", err)
+	}
+	return len(required) == 0 || slices.Contains(v.Available, string(required)), nil
 }
 
 func remove(root string, names []string) error {

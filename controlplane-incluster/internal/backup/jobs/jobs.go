@@ -44,9 +44,8 @@ func New(spec desired.Etcd, provider desired.Provider, settings controlplanev1.J
 func (b Builder) Check(id string, location controlplanev1.SnapshotLocation, dir string) *batchv1.Job {
 	pod := b.podLikeEtcd(desired.RoleBackup)
 	pod.SecurityContext.FSGroup = new(int64(rootGroup)) // The same as in backup pods, which write the files.
-	pod.Containers = []corev1.Container{
-		b.shared().Listing(snapshots.CommandList, location, "--dir="+dir, "--report="+steps.ReportPath),
-	}
+	list := b.shared().Listing(snapshots.CommandList, location, "--dir="+dir, "--report="+steps.ReportPath)
+	pod.Containers = []corev1.Container{steps.WithAgeKeys(list, location.KeySecretName)}
 	pod.ServiceAccountName, pod.Volumes = location.ServiceAccount, steps.Volumes(location)
 	return b.job(desired.RoleBackup, b.Names.BackupJob(id), steps.CheckTimeout, pod)
 }
