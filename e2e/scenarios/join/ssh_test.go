@@ -131,6 +131,7 @@ func (u *sshUser) onMachines(t *testing.T) {
 		if systemctl is-active k0smotron-etcd; then exit 1; fi
 		k0s start`, "")
 	u.waitOnHost(t, "systemctl is-active k0smotron-etcd; k0s kubectl get --raw /readyz")
+	u.follow(t, sshGuide, "Migrated hosts")
 	u.follow(t, sshGuide, "Delete the cluster")
 	u.onHost(t, isClean, "")
 }
