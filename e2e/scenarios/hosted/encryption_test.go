@@ -121,7 +121,7 @@ func (f *encryptionFixture) create(t *testing.T, _ framework.Cluster) {
 	f.sh(t, `kubectl wait k0smcp vault --for=jsonpath={.status.readyReplicas}=3 --timeout=10m
 		kubectl wait machinedeployment vault-workers --for=jsonpath={.status.readyReplicas}=1 --timeout=10m`)
 	var secrets strings.Builder
-	for _, name := range strings.Fields("canary heartbeat a b c d e f g h i j k l m n o p q r s t") { // More than one page.
+	for name := range strings.FieldsSeq("canary heartbeat a b c d e f g h i j k l m n o p q r s t") { // More than one page.
 		fmt.Fprintf(
 			&secrets,
 			"---\napiVersion: v1\nkind: Secret\nmetadata: {name: %s}\nimmutable: %t\nstringData: {key: %s}\n",
