@@ -20,6 +20,9 @@ func GoldenFiles(root string) ([]string, error) {
 	for _, provider := range providers() {
 		dir := os.DirFS(filepath.Join(root, provider))
 		err := fs.WalkDir(dir, ".", func(path string, entry fs.DirEntry, err error) error {
+			if path == "internal/migrate" { // Its testdata describes the objects of another project.
+				return fs.SkipDir
+			}
 			if err == nil && entry.Type().IsRegular() && slices.Contains(strings.Split(path, "/"), "testdata") {
 				files = append(files, filepath.Join(provider, path))
 			}

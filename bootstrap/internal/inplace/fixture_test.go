@@ -36,10 +36,7 @@ import (
 
 const oldVersion, newVersion = "v1.35.7+k0s", "v1.36.3+k0s"
 
-var (
-	scheme = testenv.MustScheme(bootstrapv1.AddToScheme)
-	key    = client.ObjectKey{Namespace: "ns", Name: "a"}
-)
+var key = client.ObjectKey{Namespace: "ns", Name: "a"}
 
 func mirror(digit string) string {
 	return `{downloadURL: "http://m/{version}", downloadOptions: {checksums: [{arch: amd64, sha256: ` +
@@ -70,6 +67,7 @@ func newFixture(t *testing.T) *fixture {
 		objects: map[string]*unstructured.Unstructured{},
 		hooks:   http.NewServeMux(),
 	}
+	scheme := testenv.MustScheme(bootstrapv1.AddToScheme) // A fake client modifies its scheme.
 	f.management = fake.NewClientBuilder().WithScheme(scheme).Build()
 	node := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: "a", Labels: map[string]string{corev1.LabelArchStable: "amd64"}},

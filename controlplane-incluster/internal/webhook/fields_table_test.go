@@ -204,7 +204,7 @@ var fieldCases = map[string]fieldCase{
 	},
 
 	"backup.claimName":         {spec: "backup: {claimName: @}", invalid: "A", objects: "backup check"},
-	"backup.keySecretName":     {spec: "backup: {claimName: a, keySecretName: @}", invalid: "A", objects: "backup"},
+	"backup.keySecretName":     {spec: "backup: {claimName: a, keySecretName: @}", invalid: "A", objects: "backup check"},
 	"backup.bucket.url":        {spec: "backup: " + urlIn, invalid: "a/b", objects: "backup check"},
 	"backup.bucket.secretName": {spec: "backup: " + bucketIn, invalid: "A", objects: "backup check"},
 	"backup.serviceAccount":    {spec: "backup: {serviceAccount: @}", invalid: "A", objects: "backup check"},

@@ -119,9 +119,9 @@ func (r *Reconciler) readInventory(ctx context.Context, o *observation, in *rest
 		return fmt.Errorf("listing Machines: %w", err)
 	}
 	if in.Inventory.Machines = machines.Items; o.State.Reachable && in.NeedsNodes() {
-		ctx, cancel := context.WithTimeout(ctx, 3*workloadclient.Timeout)
+		listCtx, cancel := context.WithTimeout(ctx, 3*workloadclient.Timeout)
 		defer cancel()
-		in.Inventory.Nodes, in.NodesErr = rollback.ListNodes(ctx, o.connection.Live)
+		in.Inventory.Nodes, in.NodesErr = rollback.ListNodes(listCtx, o.connection.Live)
 	}
 	return nil
 }

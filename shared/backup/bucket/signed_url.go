@@ -29,7 +29,7 @@ func fetch(ctx context.Context, signed string, read func(io.Reader) error) error
 	if err != nil {
 		return errors.New("the URL is invalid")
 	}
-	response, err := http.DefaultClient.Do(request) //nolint:gosec // See above.
+	response, err := http.DefaultClient.Do(request) //nolint:gosec,forbidigo // See above.
 	if err != nil {
 		return errors.Unwrap(err)
 	}

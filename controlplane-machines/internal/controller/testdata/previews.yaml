@@ -35,6 +35,7 @@ Settings:
   - patches: # Rejected
     - version: v1.35.7
     - backup: {claimName: a}
+    - restoreFrom: {claimName: a, keySecretName: a, serviceAccount: a, snapshot: a.db}
     - restoreFrom: {bucket: {url: "s3://a", secretName: a}, snapshot: a.db, certificates: Generate, newerSnapshots: Ignore}
     - k0sConfigSpec: {tunneling: {a: b}}
     - k0sConfigSpec: {ignition: {a: b}}
